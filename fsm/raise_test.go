@@ -263,6 +263,28 @@ func TestPutSchedule_RejectsASplitWithAThirdVariant(t *testing.T) {
 	n.createSchedule(s)
 }
 
+func TestPutSchedule_AcceptsAThirdVariantUnlessItIsALastingRaise(t *testing.T) {
+	for kind, percent := range map[string]int{"schedule": 10, "permanent": 0, "window": 60, "recurring": 60} {
+		r := &release{node: newNode(t)}
+		r.putFlags(flagFWithSplit(
+			`"weights":[{"variant":"other","weight":30000},{"variant":"off","weight":40000},{"variant":"on","weight":30000}]`))
+		r.plan(kind, percent, 1)()
+		require.InDelta(t, percent, r.percentServedOn("f"), 3, kind)
+		require.NotContains(t, r.variants(), "other", "the remaining users get the off variant")
+	}
+}
+
+func TestPutSchedule_AdvisesALevelThatKeepsTheUsersOfASplit(t *testing.T) {
+	r := newRelease(newNode(t), 10)
+	before := r.variants()
+	s := &model.Schedule{Flag: "f", Variant: "on", Base: "off", Levels: []model.Level{{At: instantAfterMinutes(60), Weight: 30_000}}}
+	put := fsm.PutSchedule{Scope: dev, Schedule: s}
+	require.Contains(t, r.requireRejected(model.KindConflict, put).Detail, "a time in the past and weight 10000")
+	s.Levels = slices.Insert(s.Levels, 0, model.Level{At: model.Instant(r.now - 1), Weight: 10_000})
+	r.mustApply(devBatch(r.put(0), put))
+	require.Equal(t, before, r.variants())
+}
+
 func TestPromotion_CopiesASaltThatAUserHasChosen(t *testing.T) {
 	r := newRelease(newNode(t), 20)
 	before, salted := r.variants(), r.put(20).Flag

@@ -8,6 +8,7 @@ import (
 
 	"github.com/hoistflags/hoist/evaluator"
 	"github.com/hoistflags/hoist/fsm/model"
+	"github.com/hoistflags/hoist/internal/replay/flagrule"
 	"github.com/hoistflags/hoist/internal/replay/stateversion"
 )
 
@@ -121,28 +122,29 @@ func (d *draft) checkTargetFreeFor(c Command, flag, rolloutTarget, owner string)
 }
 
 // withHandoverAdvice adds handoverAdvice to today's wording of a rejection.
-func (l *rolloutList) withHandoverAdvice(x model.Override, detail messageText) messageText {
-	return messageText{Current: textf("%s; %s", detail, l.handoverAdvice(x)).Current, Stored: detail.Stored}
+func (e *Environment) withHandoverAdvice(x model.Override, detail messageText) messageText {
+	return messageText{Current: textf("%s; %s", detail, e.handoverAdvice(x)).Current, Stored: detail.Stored}
 }
 
 // handoverAdvice returns how to raise a percentage that an override controls, or else who loses a variant when the override ends.
-func (l *rolloutList) handoverAdvice(x model.Override) messageText {
+func (e *Environment) handoverAdvice(x model.Override) messageText {
 	id, isRollout := rolloutOf(x)
 	switch s := x.Schedule; {
-	case isRollout && l.removalAction(x.Owner) == model.RolloutActionDismiss:
+	case isRollout && e.removalAction(x.Owner) == model.RolloutActionDismiss:
 		return textf("dismiss that first, which takes the candidate from its preview audience")
 	case isRollout:
 		return textf("to add users, run hoist rollout promote %s, or start it again with --supersede and other --steps; "+
-			"an abort takes the candidate from the users that the rollout has added", id)
+			"for any other change, wait or abort that first, which takes the candidate from the users that the rollout has added", id)
 	case s == nil:
 		return textf("end that first, which moves all its users to one variant")
 	case s.Declared():
 		return textf("to keep its users, edit its levels in the flag files, or replace it there by a split with its current percentage")
 	case x.Effect.Serve.Split != nil:
-		return textf("to keep its users, first store its split %s=%s,%s=%s in the flag, and then run hoist flag schedule delete %s",
-			s.Variant, model.Percent(s.Weight), s.Base, model.All-model.Percent(s.Weight), s.ID)
+		return textf("to keep its users, first store its split %s=%s,%s=%s in the flag, and then run hoist flag schedule delete %s -e %s%s",
+			s.Variant, model.Percent(s.Weight), s.Base, model.All-model.Percent(s.Weight), s.ID, e.key, changeOption(e))
 	}
-	return textf("to keep its users, first store what it serves in the flag, and then run hoist flag schedule delete %s", x.Schedule.ID)
+	return textf("to keep its users, first store what it serves in the flag, and then run hoist flag schedule delete %s -e %s%s",
+		x.Schedule.ID, e.key, changeOption(e))
 }
 
 // removalAction returns the action that removes an owner's override: dismiss for the preview of an ended rollout, and otherwise abort.
@@ -218,7 +220,7 @@ func (d rolloutDraft) checkFlagEdit(t *itemEdit) error {
 			}
 			return withDetail(d.newControlledError(t, x), d.env.withHandoverAdvice(x,
 				textf(
-					"%s controls its %s, so you cannot change what that serves, remove the variants in use, or archive the flag; %s that first or wait",
+					"%[1]s controls its %[2]s, so you cannot change what that serves, remove the variants in use, or archive the flag",
 					x.Owner,
 					rolloutTargetMessage(x.Seat),
 					d.env.removalAction(x.Owner),
@@ -231,8 +233,21 @@ func (d rolloutDraft) checkFlagEdit(t *itemEdit) error {
 // newControlledError returns the error for an edit that the rollout of an override prevents. The caller adds the detail.
 func (d rolloutDraft) newControlledError(t *itemEdit, x model.Override) *model.Error {
 	id, _ := rolloutOf(x)
-	return withRolloutCommand(d.env.removalAction(x.Owner), id,
-		d.targetOf(t).Annotate(&model.Error{Kind: model.KindConflict, Revision: t.before.Revision}))
+	err := d.targetOf(t).Annotate(&model.Error{Kind: model.KindConflict, Revision: t.before.Revision})
+	if r, ok := d.env.Rollout(id); ok && r.Phase.Live() && raisesCandidate(t.flagDefinition(), r) {
+		return withStatusCommand(id, err)
+	}
+	return withRolloutCommand(d.env.removalAction(x.Owner), id, err)
+}
+
+// raisesCandidate reports whether an edited flag raises the candidate of a rollout to at least the weight that the rollout serves.
+func raisesCandidate(f *evaluator.Flag, r *model.Rollout) bool {
+	serve := model.ServeAt(f, r.Seat)
+	if serve == nil || f.Archived {
+		return false
+	}
+	weight := model.Percent(flagrule.WeightsOf(*serve)[r.Candidate])
+	return weight > r.InitialWeight() && weight >= r.Weight
 }
 
 // isExemptCompletion reports whether an edit is not checked because its batch completes a rollout or an experiment of the flag.

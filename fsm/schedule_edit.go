@@ -357,11 +357,22 @@ func (d scheduleDraft) checkFlagEdit(t *itemEdit) error {
 			detail = textf("its schedule serves the remaining users variant %q, which the flag does not have", s.Base)
 		}
 		if detail != (messageText{}) {
-			return withDetail(d.targetOf(t).Annotate(&model.Error{Kind: model.KindConflict}),
-				textf("%s; change or drop the schedule in the same write as the flag, so that a percentage keeps its users", detail))
+			text := textf("%s; change or drop the schedule in the same write as the flag, so that a percentage keeps its users", detail)
+			if s.Declared() && serve != nil && isSplitOf(s, *serve) {
+				text.Current = textf("%s; to keep the users of the split, replace it by %q and, in the same write, "+
+					"give the schedule a level with a time in the past and weight %d; or drop the schedule in the same write",
+					detail, s.Base, flagrule.WeightsOf(*serve)[s.Variant]).Current
+			}
+			return withDetail(d.targetOf(t).Annotate(&model.Error{Kind: model.KindConflict}), text)
 		}
 	}
 	return nil
+}
+
+// isSplitOf reports whether a serve splits all its users between the two variants of a schedule.
+func isSplitOf(s *model.Schedule, serve evaluator.Serve) bool {
+	weights := flagrule.WeightsOf(serve)
+	return serve.Split != nil && weights[s.Variant]+weights[s.Base] == int(model.All)
 }
 
 const maxSchedules = 64 // API-created schedules per flag

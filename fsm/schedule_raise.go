@@ -21,8 +21,8 @@ func lastingServe(f *evaluator.Flag, overrides []model.Override, rolloutTarget s
 	return *model.ServeAt(f, rolloutTarget)
 }
 
-// inferBase gives a new percentage schedule the variant that its other users have now, and rejects it if they have several. It leaves all
-// other cases to fillDefaults.
+// inferBase gives a new percentage schedule the variant that its other users have now, and rejects a lasting raise if they have
+// several. It leaves all other cases to fillDefaults.
 func (d scheduleDraft) inferBase(t *itemEdit, s *model.Schedule) evaluator.Problems {
 	if d.state.version < stateversion.ScheduledSplits {
 		return nil
@@ -40,22 +40,26 @@ func (d scheduleDraft) inferBase(t *itemEdit, s *model.Schedule) evaluator.Probl
 	if len(others) == 0 {
 		others = flagrule.OtherServedVariants(*stored, variant)
 	}
-	if len(others) > 0 {
+	if len(others) == 1 || len(others) > 1 && s.Weight == int(model.All) {
 		s.Base = others[0]
 	}
 	const field, code = "/schedule/targetValue", "schedule.split"
 	nextRule := slices.IndexFunc(f.Rules, func(r evaluator.Rule) bool { return r.ID == s.Rule }) + 1
 	switch {
-	case s.Weight == int(model.All):
+	case s.Weight == int(model.All), !isLastingIncrease(s, variant, served):
 	case len(others) > 1:
 		return problem(field, code, textf("the split serves both %q and %q, but a scheduled percentage of %q has one other variant; "+
 			"to keep their users, edit the split with --start-at instead", others[0], others[1], variant))
-	case flagrule.WeightsOf(served)[""] > 0 && s.Weight > flagrule.WeightsOf(served)[variant] &&
-		!flagrule.ServesOnlyFrom(f, nextRule, cmp.Or(s.Base, f.Off)):
+	case flagrule.WeightsOf(served)[""] > 0 && !flagrule.ServesOnlyFrom(f, nextRule, cmp.Or(s.Base, f.Off)):
 		return problem(field, code, "the split passes users on to the next rule, which a scheduled percentage cannot do; "+
 			"to keep their variants, edit the split with --start-at instead")
 	}
 	return nil
+}
+
+// isLastingIncrease reports whether a percentage schedule gives a variant to more users than a serve does, once and without an end.
+func isLastingIncrease(s *model.Schedule, variant string, from evaluator.Serve) bool {
+	return s.Cron == "" && s.End == "" && s.Weight > flagrule.WeightsOf(from)[variant]
 }
 
 // onlyRaises reports whether a percentage schedule that replaces a serve moves users only to its own variant.
@@ -70,11 +74,11 @@ func (d scheduleDraft) plansRaise(t *itemEdit, s *model.Schedule) bool {
 	if d.state.version < stateversion.PlannedRaises {
 		return false
 	}
-	if s.Action != model.ActionPercentage || s.Cron != "" || s.End != "" || flagrule.HasOffValue(t.flagDefinition(), s.Variant) {
+	if s.Action != model.ActionPercentage || flagrule.HasOffValue(t.flagDefinition(), s.Variant) {
 		return false
 	}
 	served := lastingServe(t.flagDefinition(), t.overrides, s.RolloutTarget())
-	return onlyRaises(s, served) && s.Weight > flagrule.WeightsOf(served)[s.Variant]
+	return onlyRaises(s, served) && isLastingIncrease(s, s.Variant, served)
 }
 
 // isPendingRaise reports whether x is a schedule that was created as a raise, and has not run.

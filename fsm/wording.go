@@ -68,6 +68,13 @@ func withRolloutCommand(action model.RolloutAction, id string, e *model.Error) *
 	return e
 }
 
+// withStatusCommand returns e with the command that shows how a rollout continues. A promote could pass the percentage that the caller
+// wants, or override a failed metric.
+func withStatusCommand(id string, e *model.Error) *model.Error {
+	e.Command, e.Purpose = "hoist rollout status "+id, "to see its next step, which keeps its users"
+	return e
+}
+
 // withGuardCommand returns e with the command that waits for the end of a guard.
 func withGuardCommand(id string, e *model.Error) *model.Error {
 	e.Command, e.Purpose = "hoist guard get "+id+" --wait", "to wait for its result"

@@ -53,7 +53,7 @@ type Schedule struct {
 	// a file has `levels` instead.
 	Action  Action `json:"action,omitempty"`
 	Variant string `json:"variant,omitempty"` // Variant for the scheduled percentage of users.
-	// Variant for the users who are outside the scheduled percentage.
+	// Variant for the users who are outside the scheduled percentage. Required with `levels`.
 	Base string `json:"base,omitempty"`
 	// Context attribute whose value is hashed to assign a user to a variant. Default: targetingKey.
 	By string `json:"by,omitempty"`

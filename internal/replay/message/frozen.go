@@ -38,7 +38,7 @@ var edits = []edit{
 	{current: "%[3]s controls the %[1]s of flag %[2]q",
 		stored: "the seat %s of flag %q belongs to %s; %s that first, or replace a rollout with supersede"},
 	{
-		current: "%s controls its %s, so you cannot change what that serves, remove the variants in use, or archive the flag; %s that first or wait",
+		current: "%[1]s controls its %[2]s, so you cannot change what that serves, remove the variants in use, or archive the flag",
 		stored:  "%s drives its seat %s, so what the seat serves, its variants and its archiving stay; %s that first or wait",
 	},
 	{current: "the flag or the rule that it controls is gone, so it cannot complete; abort the rollout",

@@ -27,7 +27,7 @@ var neverStored = []string{
 	// stop the server
 	"fsm.decodeEntry", "fsm.DecodeProposal",
 	// only in Error.Command and Error.Purpose
-	"fsm.freezeRemedy", "fsm.withUnkillCommand", "fsm.withRolloutCommand", "fsm.withGuardCommand",
+	"fsm.freezeRemedy", "fsm.withUnkillCommand", "fsm.withRolloutCommand", "fsm.withStatusCommand", "fsm.withGuardCommand",
 
 	"model.MetricState.Evaluate",   // Apply discards the explanation
 	"model.Frozen.UnfreezeCommand", // only in Error.Hint

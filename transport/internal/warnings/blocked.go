@@ -63,8 +63,11 @@ func (*Checker) blockedWarnings(_ context.Context, w *Write) (warnings problem.L
 	return warnings
 }
 
-// blockingRollout returns the ID of the live rollout whose abort would resolve an error.
+// blockingRollout returns the ID of the live rollout that causes an error.
 func blockingRollout(e *model.Error) (id string, ok bool) {
+	if id, ok = strings.CutPrefix(e.Command, "hoist rollout status "); ok {
+		return id, true
+	}
 	return strings.CutPrefix(e.Command, "hoist rollout abort ")
 }
 

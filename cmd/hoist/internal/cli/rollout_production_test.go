@@ -74,7 +74,9 @@ func TestRolloutHints_WorkAsPrintedInProduction(t *testing.T) {
 	p.requireServed("on")
 
 	start += "--no-analysis"
-	for _, conflict := range []string{"flag set beta --default on --change Now", "rollout start beta --variant off", "rollout retry beta --change Again"} {
+	for _, conflict := range []string{
+		"flag set beta --split on=5% --change Now", "rollout start beta --variant off", "rollout retry beta --change Again",
+	} {
 		p.followHint(conflict, "rollout abort")
 		p.requireServed("off")
 		p.followHint("rollout retry beta", "rollout retry")

@@ -5,6 +5,7 @@ import (
 
 	"github.com/hoistflags/hoist/fsm"
 	"github.com/hoistflags/hoist/fsm/model"
+	"github.com/hoistflags/hoist/internal/format/phrase"
 	hoistv1 "github.com/hoistflags/hoist/transport/api/hoist/v1"
 )
 
@@ -116,6 +117,9 @@ func causeOfChange(c *fsm.Change) string {
 		if last := c.Events[n-1]; last.Move == fsm.ChangeActionCancel && last.Actor.Kind == model.ActorSystem {
 			return fsm.Reword(last.Comment)
 		}
+	}
+	if c.Status == fsm.ChangeFailed {
+		return phrase.AfterFailure(fsm.Reword(c.Cause))
 	}
 	return fsm.Reword(c.Cause)
 }

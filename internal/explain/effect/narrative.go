@@ -285,11 +285,21 @@ func (n *narrative) isCompletion(c cause) bool {
 	return c.completes && !isMoved
 }
 
+// isSuperseded reports whether the write replaces the rollout of a cause with another rollout.
+func (n *narrative) isSuperseded(c cause) bool {
+	return slices.ContainsFunc(n.future.present.write.After.Flag(c.flag).Overrides, func(x model.Override) bool {
+		return x.Owner != c.owner && x.Seat == c.rollout.Seat && strings.HasPrefix(x.Owner, model.OwnerRollout)
+	})
+}
+
 // periodOf returns when the rows of a moment begin. The steps of a rollout have no time, because theirs is only an estimate.
 func (n *narrative) periodOf(t *timeline, m *moment, c cause) period {
 	of, start, isCancelled := ofFlag(c.flag, n.key), timeIn(m.at, c.zone), !c.ran[afterSide]
 	switch {
 	case c.kind == rolloutStep && (n.isCompletion(c) || c.completes && !isCancelled):
+		if isCancelled && n.isSuperseded(c) {
+			return period{event: "when the superseded rollout" + of + " would have completed", isCancelled: true}
+		}
 		if isCancelled {
 			return period{event: "later, because the rollout" + of + " does not complete", isCancelled: true}
 		}

@@ -46,6 +46,8 @@ const (
 	ChangeRequestAdvice = "send the same write"
 	// ValidateAgain follows a semicolon, and ends the error for a stale promotion.
 	ValidateAgain = "validate again"
+	// EditRequest ends the error for a request that conflicts with a later write.
+	EditRequest = "edit the request, which resets its approvals"
 	// OwnerFirst follows the action that removes an override, as in "abort that first".
 	OwnerFirst = " that first"
 )

@@ -47,9 +47,9 @@ func FromCause(cause string) Problem {
 	if m == nil {
 		return Problem{Message: cause}
 	}
-	e := &model.Error{Kind: model.Kind(m[1]), Detail: m[2], Replayed: true}
+	e := &model.Error{Kind: model.Kind(m[1]), Detail: phrase.AfterFailure(m[2]), Replayed: true}
 	if e.Kind == model.KindStale {
-		e.Advice = []string{phrase.ValidateAgain}
+		e.Advice = []string{phrase.PromoteAgain}
 	}
 	return FromError(e)
 }

@@ -46,8 +46,10 @@ func TestFromError_SeparatesObjectAndAdvice(t *testing.T) {
 	} {
 		require.Equal(t, c.want, problem.FromError(&c.err))
 	}
-	require.Equal(t, problem.Problem{Code: "PROM_STALE", Message: "its diff has changed", Remedy: "validate again"},
+	require.Equal(t, problem.Problem{Code: "PROM_STALE", Message: "its diff has changed", Remedy: "create a new promotion"},
 		problem.FromCause("PROM_STALE: its diff has changed; validate again"))
+	require.Contains(t, problem.FromCause("CONFLICT: compare both values and edit the request, which resets its approvals").Message,
+		"compare both values and open a new request")
 }
 
 func TestEncodeError_HasTimesAndSpecificCode(t *testing.T) {

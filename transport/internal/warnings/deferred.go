@@ -50,7 +50,7 @@ func deferCommands(list problem.List, id string, startsLater bool) problem.List 
 			list[i] = p.WithCommand("to update the files once it has run", exportCommand)
 		case id != "" && (startsWith("hoist flag set ") || startsWith("hoist flag edit ")):
 			list[i].Command += " --edit-change " + id
-		case p.Code == problem.Reassigned && p.Command != "" && id != "":
+		case p.Code == problem.Reassigned && startsWith("hoist flag restore ") && id != "":
 			list[i].Command = strings.TrimSuffix(p.Command, ChangeOption) + " --edit-change " + id
 		case p.Code == problem.Reassigned && p.Command != "" && startsLater:
 			list[i] = p.WithCommand("", "")

@@ -6,16 +6,18 @@ import (
 	"maps"
 	"reflect"
 	"slices"
+	"strings"
 
 	"github.com/hoistflags/hoist/evaluator"
 	"github.com/hoistflags/hoist/fsm"
 	"github.com/hoistflags/hoist/fsm/model"
 	"github.com/hoistflags/hoist/internal/definitions/merge"
+	"github.com/hoistflags/hoist/internal/replay/flagrule"
 	"github.com/hoistflags/hoist/transport/internal/problem"
 )
 
-// reassignedWarnings reports each written split that selects other users than the last split of the same rule or default. Versions
-// without a split may lie between the two, as after an incident.
+// reassignedWarnings reports each written split that selects other users than the last split or stopped rollout of the same rule or
+// default. Versions without a split may lie between the two, as after an incident.
 func reassignedWarnings(edit flagEdit) (warnings problem.List) {
 	if edit.old == nil || edit.written == nil {
 		return nil
@@ -24,6 +26,16 @@ func reassignedWarnings(edit flagEdit) (warnings problem.List) {
 	maps.DeleteFunc(written, func(part string, s *evaluator.Split) bool { return reflect.DeepEqual(s, old[part]) })
 	if len(written) == 0 {
 		return nil
+	}
+	for _, part := range slices.Sorted(maps.Keys(written)) {
+		if r := stoppedRollout(edit, part); r != nil && exchangesRolloutUsers(*r, written[part]) {
+			warning := problem.New(problem.Reassigned, "%s of flag %s selects other users than those who got %s from rollout %s",
+				part, edit.key, r.Candidate, r.ID)
+			warnings = append(warnings, warning.About(model.ObjectFlag, edit.key).WithCommand(
+				fmt.Sprintf("to keep those users, let %s serve %s instead of this split, and then retry the rollout", part, r.Stable),
+				"hoist rollout retry "+r.ID+ChangeOptionIn(edit.before)))
+			delete(written, part)
+		}
 	}
 	hasEnablingSchedule := countEnables(edit.before, edit.key) > 0
 	for _, version := range edit.before.History(model.ObjectFlag, edit.key) { // newest first
@@ -47,6 +59,37 @@ func reassignedWarnings(edit flagEdit) (warnings problem.List) {
 		}
 	}
 	return warnings
+}
+
+// stoppedRollout returns the aborted or rolled-back rollout that was the last to select users in a part of a flag, or nil. It omits a
+// rollout that continued a split, as the edit does too, and a rollout whose plan asks for other users at each attempt.
+func stoppedRollout(edit flagEdit, part string) *model.Rollout {
+	target := model.TargetDefault
+	if rule, isRule := strings.CutPrefix(part, "rule "); isRule {
+		target = model.TargetRule + rule
+	}
+	var last *model.Rollout
+	for _, r := range edit.before.Rollouts() {
+		if r.Flag == edit.key && r.Seat == target && (last == nil || r.Revision > last.Revision) {
+			last = r
+		}
+	}
+	if last == nil || !last.Phase.Retriable() || last.Split != nil || last.Plan().Resalt {
+		return nil
+	}
+	for _, version := range edit.before.History(model.ObjectFlag, edit.key) {
+		record := fsm.FlagRecord{Record: version.Record}
+		if version.Revision > last.Revision && (version.Record == nil || partialSplits(record.Flag())[part] != nil) {
+			return nil
+		}
+	}
+	return last
+}
+
+// exchangesRolloutUsers reports whether a split serves the candidate of a rollout to other users than the rollout would at that weight.
+func exchangesRolloutUsers(r model.Rollout, s *evaluator.Split) bool {
+	r.Weight = model.Percent(flagrule.WeightsOf(evaluator.Serve{Split: s})[r.Candidate])
+	return r.Weight > 0 && exchangesUsers(r.Effect(nil).Serve.Split, s)
 }
 
 // partialSplits returns the splits that divide their users, by a name such as "the default" or "rule beta".

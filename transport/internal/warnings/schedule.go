@@ -11,6 +11,7 @@ import (
 	"github.com/hoistflags/hoist/evaluator"
 	"github.com/hoistflags/hoist/fsm"
 	"github.com/hoistflags/hoist/fsm/model"
+	"github.com/hoistflags/hoist/internal/replay/flagrule"
 	"github.com/hoistflags/hoist/internal/replay/itemnode"
 	hoistv1 "github.com/hoistflags/hoist/transport/api/hoist/v1"
 	"github.com/hoistflags/hoist/transport/internal/changereview"
@@ -131,7 +132,8 @@ func describeResume(x *model.Override) string {
 func (*Checker) scheduleWarnings(_ context.Context, w *Write) (warnings problem.List) {
 	notes, state, receipt := w.schedules, w.After, w.Receipt
 	warnings = notes.resumed
-	if w.OpensRequest || w.Options.GetChangeId() != "" || w.Target.Object == model.ObjectChange {
+	isDirect := !w.OpensRequest && w.Options.GetChangeId() == "" && w.Target.Object != model.ObjectChange
+	if !isDirect {
 		warnings = append(warnings, notes.stopped...) // after a direct unkill, the CLI lists them itself
 	}
 	if len(notes.keys) == 0 {
@@ -150,6 +152,9 @@ func (*Checker) scheduleWarnings(_ context.Context, w *Write) (warnings problem.
 		if env = w.Preview.Of(state, env, c).After; env == nil {
 			return nil
 		}
+		if c.StartTime() == 0 { // blockedWarnings sees only the writes that have taken effect
+			warnings = append(warnings, newlyBlockedSchedules(old, env)...)
+		}
 	}
 	for _, key := range notes.keys {
 		ended := endedOccurrenceWarnings(old.Overrides(key), env.Overrides(key))
@@ -158,7 +163,10 @@ func (*Checker) scheduleWarnings(_ context.Context, w *Write) (warnings problem.
 			warnings = append(warnings, overridingWarning(state, old, env, key, notes.switched[key])...)
 		}
 		if record, ok := env.Flag(key); ok {
-			warnings = append(warnings, hidingScheduleWarnings(record.Flag(), env.Overrides(key), true)...)
+			warnings = append(warnings, hidingScheduleWarnings(env, record.Flag(), true)...)
+			if isDirect {
+				warnings = append(warnings, hiddenEmergencyWarning(env, record.Flag())...)
+			}
 		}
 	}
 	return warnings.Limit(maxScheduleWarnings, "%d more warnings about schedules")
@@ -170,10 +178,10 @@ func OfManifestSchedules(
 	env *fsm.Environment, files fsm.Content, written map[string]bool, isDiff bool,
 ) (warnings []*hoistv1.ManifestWarning) {
 	for _, f := range files.Flags {
-		for _, warning := range hidingScheduleWarnings(f, env.Overrides(f.Key), false) {
+		for _, warning := range hidingScheduleWarnings(env, f, false) {
 			warning.Code = ""          // the kind takes the place of the label
 			if warning.Command != "" { // a client cannot add the environment to a command within a message
-				warning.Command += " -e " + env.Key() + ChangeOptionIn(env)
+				warning.Command = strings.TrimSuffix(warning.Command, ChangeOption) + " -e " + env.Key() + ChangeOptionIn(env)
 			}
 			hasNoEnd := slices.ContainsFunc(env.Overrides(f.Key), func(x model.Override) bool {
 				return x.Schedule != nil && x.Schedule.End == "" && warning.Object == string(objectSchedule)+"/"+wire.ScheduleID(x.Schedule)
@@ -252,7 +260,8 @@ func instantMillis(instant string) int64 {
 }
 
 // hidingScheduleWarnings describes each schedule because of which users do not get a part of a definition, with a remedy.
-func hidingScheduleWarnings(declared *evaluator.Flag, overrides []model.Override, withFileSchedules bool) (warnings problem.List) {
+func hidingScheduleWarnings(env *fsm.Environment, declared *evaluator.Flag, withFileSchedules bool) (warnings problem.List) {
+	overrides := env.Overrides(declared.Key)
 	if declared.Archived || model.Killed(overrides) {
 		return nil
 	}
@@ -272,10 +281,27 @@ func hidingScheduleWarnings(declared *evaluator.Flag, overrides []model.Override
 		if x.Schedule.Declared() {
 			warnings = append(warnings, warning.WithRemedy("to end that, remove the schedule from the flag files"))
 		} else {
-			warnings = append(warnings, warning.WithCommand("to end that", "hoist flag schedule delete "+x.Schedule.ID))
+			warnings = append(warnings, warning.WithCommand("to end that", "hoist flag schedule delete "+x.Schedule.ID+ChangeOptionIn(env)))
 		}
 	}
 	return warnings
+}
+
+// hiddenEmergencyWarning offers a kill if a schedule hides a reduction, and ending the schedule would have to wait for an approval.
+func hiddenEmergencyWarning(env *fsm.Environment, declared *evaluator.Flag) problem.List {
+	overrides := env.Overrides(declared.Key)
+	if !env.Policy().Protects(env.Key()) || model.Killed(overrides) || !model.Effective(declared, overrides).Enabled {
+		return nil
+	}
+	for _, x := range overrides {
+		own := model.ServeAt(declared, x.Seat)
+		setsVariants := x.Schedule != nil && x.Effect != nil && x.Effect.Enabled == nil
+		if setsVariants && own != nil && flagrule.IsMoreOff(declared, *own, x.Effect.Serve) {
+			warning := scheduleWarning(x.Schedule, "ending schedule %s needs an approval", wire.ScheduleID(x.Schedule))
+			return problem.List{warning.WithCommand("to turn the flag off for all users now", "hoist flag kill "+x.Flag)}
+		}
+	}
+	return nil
 }
 
 // describeHiddenPart describes how the part that a schedule controls differs between a definition and the served flag, or returns "".

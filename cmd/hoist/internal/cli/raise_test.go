@@ -4,6 +4,7 @@ import (
 	"regexp"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/require"
 )
@@ -68,6 +69,7 @@ func TestScheduleList_NamesPlannedWritesAndOvertakenRaises(t *testing.T) {
 	outputOf(t, "flag create search --split on=10% --enabled")
 	outputOf(t, "flag create other --default off --enabled")
 	outputOf(t, "flag schedule create search --percentage 20 --at 2099-01-01T09:00Z")
+	require.Contains(t, outputOf(t, "flag set search --split on=50% --change More"), "will be skipped")
 	outputOf(t, "flag set search --split on=25% --start-at 2099-02-01T09:00Z")
 	outputOf(t, "rollout start other --no-analysis --start-at 2099-03-01T09:00Z")
 	require.Regexp(t, `other +request .* waiting +2099-03`, outputOf(t, "flag schedule list other"))
@@ -80,4 +82,50 @@ func TestScheduleList_NamesPlannedWritesAndOvertakenRaises(t *testing.T) {
 	require.NotContains(t, list, "2099-03")
 	require.NotContains(t, mustRun(t, "flag", "schedule", "list"), "request", "piped rows are schedules")
 	require.NotContains(t, outputOf(t, "eval search --user ann --at 2099-04-01T09:00Z"), "SPLIT")
+}
+
+func TestFlagSet_AdvisesKeepingTheUsersOfARollout(t *testing.T) {
+	t.Parallel()
+	p := startProduction(t)
+	servedUsers := func() (served []bool) {
+		for user := 'a'; user <= 't'; user++ {
+			served = append(served, strings.Contains(outputOf(t, "eval beta -e production --user "+string(user)), "true"))
+		}
+		return served
+	}
+	p.complete("rollout start beta --enable --no-analysis --hold 1h --steps 40,100 --change Start -e production")
+	before := servedUsers()
+	const raise = "flag set beta --split on=60% --change More"
+	p.complete(p.advice(raise, "try: hoist (rollout status .*)"))
+	p.followHint("flag set beta --split on=20% --change Less", "rollout abort")
+
+	retry := regexp.MustCompile(`selects other users.*: hoist (rollout retry .*)`).FindStringSubmatch(p.complete(raise + " -e production"))
+	require.NotNil(t, retry)
+	require.NotContains(t, p.complete("flag set beta --split on=70% --change More -e production"), "selects other users")
+	p.complete("flag set beta --default off --change Back -e production")
+	p.complete(retry[1])
+	require.Equal(t, before, servedUsers())
+}
+
+func TestFlagSet_OffersAKillIfAScheduleHidesAnEmergencyChange(t *testing.T) {
+	t.Parallel()
+	startDevServer(t)
+	outputOf(t, "flag create search --split on=0.002% --enabled")
+	outputOf(t, "flag schedule create search --percentage 100 --at +3s")
+	outputOf(t, "env policy --protected")
+	isServed := func() bool { return strings.Contains(outputOf(t, "eval search --user ann"), "true") }
+	require.Eventually(t, isServed, time.Minute, 100*time.Millisecond)
+	warnings := outputOf(t, "flag set search --split on=0.001% --comment errors")
+	require.Contains(t, outputOf(t, regexp.MustCompile(`flag schedule delete .*`).FindString(warnings)), "opened")
+	outputOf(t, regexp.MustCompile(`flag kill .*`).FindString(warnings))
+	require.False(t, isServed())
+}
+
+func TestRolloutStart_NamesTheSupersededRolloutInItsEffect(t *testing.T) {
+	t.Parallel()
+	startDevServer(t)
+	outputOf(t, "flag create search --default off --enabled")
+	const start = "rollout start search --no-analysis --hold 1h --steps "
+	outputOf(t, start+"50,100")
+	require.Contains(t, outputOf(t, start+"30,70,100 --supersede --change Slower"), "the superseded rollout would have completed")
 }

@@ -201,6 +201,9 @@ func scheduleListCommand(a *command.App) *cobra.Command {
 				if s.GetBlocker() != "" {
 					a.Notef("warning: schedule %s: %s", s.GetId(), s.GetBlocker())
 				}
+				if runs := s.GetRuns(); s.GetStatus() == "ended" && len(runs) == 1 && runs[0].GetSkipped() > 0 {
+					a.Notef("schedule %s was skipped: %s", s.GetId(), runs[0].GetWhy())
+				}
 				v.Names = append(v.Names, s.GetId())
 				v.Rows = append(v.Rows, []string{
 					s.GetId(), s.GetFlag(), scheduleActionText(s), scheduleTimeText(s), s.GetStatus(), output.Time(s.GetNext()),

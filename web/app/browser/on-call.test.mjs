@@ -219,6 +219,8 @@ test("Activity: lists changes for a token that cannot read the audit log", async
   const { page } = await open(t, "?env=dev&at=activity", { token: await createToken("olga", "operator", { environments: ["dev"] }) });
   await page.locator("article", { hasText: /vault.*Killed by admin.*asks twice/ }).waitFor();
   await page.getByText("Your token cannot read the audit log").waitFor();
+  await page.goto(`${hoist.url}/ui/?env=dev&flag=vault&tab=history`);
+  await page.getByText("Killed: asks twice").waitFor();
 });
 
 test("health: is visible without a click, also without access to the cluster status", async (t) => {

@@ -94,9 +94,22 @@ func (rollouts Rollouts) readTraffic(ctx context.Context, env *fsm.Environment, 
 		}
 	}
 	if len(t.counting) == 0 && t.countsRequests {
-		t.starting = rollouts.directory.StartingApplications(ctx, model.Scope{Tenant: env.Tenant(), Environment: env.Key()})
+		for _, name := range rollouts.directory.StartingApplications(ctx, model.Scope{Tenant: env.Tenant(), Environment: env.Key()}) {
+			t.addStarting(name, counting[usage.StoredName(name)])
+		}
 	}
 	return t
+}
+
+// addStarting adds an application that may not have reported its first evaluations yet.
+func (t *flagTraffic) addStarting(name string, coverage clients.Coverage) {
+	if len(coverage.Uncounted) > 0 {
+		t.possible = append(t.possible, withTokens(name, coverage.Uncounted))
+		name = withTokens(name, coverage.Counted)
+	}
+	if len(coverage.Counted) > 0 {
+		t.starting = append(t.starting, name)
+	}
 }
 
 // addOverview adds what a new rollout will do, and the warnings about what it will not check.

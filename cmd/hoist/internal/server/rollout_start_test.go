@@ -93,6 +93,19 @@ func TestRolloutStart_NamesATokenWhoseProcessesDoNotCount(t *testing.T) {
 	})
 }
 
+func TestRolloutStart_NamesUncheckedTokenDirectlyAfterDeployment(t *testing.T) {
+	withCanary(t, func(c *canary) {
+		c.useNewToken("search", "key:search-*")
+		c.startProcess("indexer", false)
+		c.useNewToken("billing")
+		c.connect("server", false)
+		c.useNewToken("shop")
+		c.startProcess("server", false)
+		require.Regexp(c.t, `applications: server with token shop \(just connected.*server with token billing \(unchecked`,
+			c.mustRun("rollout start checkout --dry-run"))
+	})
+}
+
 func TestRequestHealth_OutlastsTheDeadlineOnlyWhileRequestsArrive_Long(t *testing.T) {
 	withCanary(t, func(c *canary) {
 		sdk, _ := c.startProcess("shop", false)

@@ -131,7 +131,7 @@ test("text fields: every field of every screen keeps its text and focus across r
       "start-steps start-metrics start-metric-fields start-submit",
       "start=check",
       [() => page.getByLabel("Gradual").check(), "Change the steps", () => addMetric(page, "Prometheus"), openOptions],
-      15,
+      21,
     ],
     ["start", "start=footer", [openOptions], 4],
     ["start-flag", "start=", [], 1],

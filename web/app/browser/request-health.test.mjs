@@ -35,7 +35,7 @@ test("request health: the form preselects the check where it works, and the roll
   await sendRequests(1, false);
   await eventually("the counting client", async () => (await read("DeliveryService/ListClients")).clients?.some((c) => c.countsRequests));
   await page.goto(`${hoist.url}/ui/?env=dev&start=unused`);
-  await page.getByText(/^No application/).waitFor();
+  await page.getByText(/shop \(just connected|^No application/).waitFor(); // the first text lasts for a minute
   assert.equal(await check.isChecked(), true, "the application that counts requests may evaluate a new flag soon");
   await check.uncheck();
   await page.getByText("Metrics: none").waitFor();

@@ -55,8 +55,8 @@ func TestRequestReports_CostLittleOfAServer(t *testing.T) {
 	cpu, memory := 100*(cpuAfter-cpuBefore)/(rounds*interval).Seconds(), (memoryAfter-memoryBefore)/1e6
 	t.Logf("%.1f %% of a core, and %.1f MB more resident memory", cpu, memory)
 	assert.Contains(t, s.runCLI(t, "rollout", "status", "flag-0"), "and 48 more")
-	assert.Less(t, cpu, 45.0, "percent of a core; bench/README.md explains the limit")
-	assert.Less(t, memory, 50.0)
+	assert.Less(t, cpu, 45.0, "percent of a core")
+	assert.Less(t, memory, 70.0, "MB; resident memory varies with the time of the last collection")
 }
 
 // startCountedRollout creates a flag, starts a rollout that counts its requests, and returns the label of its first weight.

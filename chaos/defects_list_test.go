@@ -159,7 +159,7 @@ func readDefects() []defect {
 				if PLANTED {
 					f.trustsMessages.Store(true)
 				}`}},
-			scenario: "reads at a server that comes back", invariants: []int{chaos.BoundedStaleness}},
+			test: "TestFreshness_AgeCountsFromLastProof"},
 		{name: "write-before-sync", symptom: "a write counts before it is on disk",
 			folder: "cluster", edits: []sourceEdit{
 				{`func (l *GuardedLog) StoreLogs(logs []*raft.Log) error {`, `func (l *GuardedLog) StoreLogs(logs []*raft.Log) error {

@@ -127,5 +127,6 @@ func TestRolloutStart_NamesTheSupersededRolloutInItsEffect(t *testing.T) {
 	outputOf(t, "flag create search --default off --enabled")
 	const start = "rollout start search --no-analysis --steps "
 	outputOf(t, start+"50,100 --hold 1h") // no step of the next rollout may coincide with its completion
-	require.Contains(t, outputOf(t, start+"30,70,100 --hold 70m --supersede --change Slower"), "the superseded rollout would have completed")
+	require.Contains(t, outputOf(t, start+"30,70,100 --hold 70m --supersede --change Slower"),
+		"the superseded rollout would have completed")
 }

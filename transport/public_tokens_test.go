@@ -112,7 +112,11 @@ func TestPublicTokens_PermitOnlyListedOperations(t *testing.T) {
 				check := func(token, user string, allowed []string) {
 					index := n.Store.State().Index()
 					response := network.callOperation(t, host, pattern, isStream, token, user)
-					denied := regexp.MustCompile(`^40[13] |"permission_denied"|"unauthenticated"`).MatchString(response)
+					denial := `^403 |"permission_denied"`
+					if host == "edge" && token == trigger { // an edge does not know trigger tokens
+						denial = `^401 |"unauthenticated"`
+					}
+					denied := regexp.MustCompile(denial).MatchString(response)
 					assert.Equal(
 						t,
 						!slices.Contains(allowed, pattern),

@@ -68,44 +68,26 @@ func (o *outbox) deliveryWarning(ctx context.Context, n *fsm.Notification, repla
 	return ""
 }
 
+// eventData has the fields of a notification's data that its summary needs.
+type eventData struct {
+	Event  uint64            // the sequence number of a rollout's event
+	Status model.GuardStatus // at the time of the event
+	Why    string
+}
+
 // summaryOf returns the sentence for the event of a rollout or a guard. It returns "" if that is no longer stored.
 func (o *outbox) summaryOf(state *fsm.State, n *fsm.Notification) string {
 	env, ok := state.Environment(n.Tenant, n.Environment)
 	if !ok {
 		return ""
 	}
-	var data struct {
-		Event  uint64
-		Status model.GuardStatus
-		Why    string
-	}
+	var data eventData
 	kind, id, _ := strings.Cut(n.Subject, "/")
 	if kind != string(model.ObjectRollout) && kind != string(model.ObjectGuard) || json.Unmarshal(n.Data, &data) != nil {
 		return ""
 	}
 	if g, ok := env.Guard(id); ok && kind == string(model.ObjectGuard) {
-		switch {
-		case n.Kind == "guard.started" || n.Kind == "guard.restarted":
-			return sentence.GuardStarted(guardrule.Extended(g))
-		case n.Kind == "guard.worsened":
-			return sentence.GuardExcused(g) + nextStepOf(state, env, g)
-		case n.Kind == "guard.already-failing":
-			return sentence.GuardExcused(g)
-		case n.Kind == "guard.relapsed" || n.Kind == "guard.data-stopped":
-			return describeAlarm(state, env, g, data.Why)
-		case data.Status == model.GuardRunning && n.Revision == g.EndRevision: // it has ended as failing and still live
-		case data.Status == model.GuardRunning && guardrule.HasStages(g) && !g.Blocked: // it keeps the write so far
-			return describeAlarm(state, env, g, data.Why)
-		case data.Status == model.GuardRunning:
-			return sentence.GuardFailed(g) + nextStepOf(state, env, g)
-		case data.Status == model.GuardAccepted:
-			return sentence.GuardAccepted(g)
-		case g.Resumed && g.Status == model.GuardRunning:
-			return "The guard had no result. " + sentence.GuardStarted(guardrule.Extended(g))
-		case data.Status != g.Status: // it was measured again or accepted since; the field why still has the reason
-			return ""
-		}
-		return sentence.Guard(g) + describeRestoredKills(env, g) + o.describeRevert(state, env, g) + nextStepOf(state, env, g)
+		return o.summarizeGuardEvent(state, env, g, n, data)
 	}
 	if r, ok := env.Rollout(id); ok && kind == string(model.ObjectRollout) {
 		if at := slices.IndexFunc(r.History(), func(e model.Event) bool { return e.Seq == data.Event }); at >= 0 {
@@ -113,6 +95,47 @@ func (o *outbox) summaryOf(state *fsm.State, n *fsm.Notification) string {
 		}
 	}
 	return ""
+}
+
+// summarizeGuardEvent describes the events that have a sentence of their own. All others report a status of the guard.
+func (o *outbox) summarizeGuardEvent(state *fsm.State, env *fsm.Environment, g *model.Guard, n *fsm.Notification, data eventData) string {
+	switch n.Kind {
+	case "guard.started", "guard.restarted":
+		return sentence.GuardStarted(guardrule.Extended(g))
+	case "guard.worsened":
+		return sentence.GuardExcused(g) + nextStepOf(state, env, g)
+	case "guard.already-failing":
+		return sentence.GuardExcused(g)
+	case "guard.relapsed", "guard.data-stopped":
+		return describeAlarm(state, env, g, data.Why)
+	}
+	if data.Status == model.GuardRunning && n.Revision != g.EndRevision {
+		return describeRunningFailure(state, env, g, data.Why)
+	}
+	return o.describeOutcome(state, env, g, data.Status)
+}
+
+// describeRunningFailure returns the summary of a failure that did not end its guard.
+func describeRunningFailure(state *fsm.State, env *fsm.Environment, g *model.Guard, why string) string {
+	if guardrule.HasStages(g) && !g.Blocked { // it keeps the write so far
+		return describeAlarm(state, env, g, why)
+	}
+	return sentence.GuardFailed(g) + nextStepOf(state, env, g)
+}
+
+// describeOutcome returns the summary of the event that ended a guard. reported is the status in that event, which is GuardRunning if the
+// guard has ended as failing and still live.
+func (o *outbox) describeOutcome(state *fsm.State, env *fsm.Environment, g *model.Guard, reported model.GuardStatus) string {
+	switch {
+	case reported == model.GuardRunning:
+	case reported == model.GuardAccepted:
+		return sentence.GuardAccepted(g)
+	case g.Resumed && g.Status == model.GuardRunning:
+		return "The guard had no result. " + sentence.GuardStarted(guardrule.Extended(g))
+	case reported != g.Status: // it was measured again or accepted since; the field why still has the reason
+		return ""
+	}
+	return sentence.Guard(g) + describeRestoredKills(env, g) + o.describeRevert(state, env, g) + nextStepOf(state, env, g)
 }
 
 // describeRemaining returns who still gets the candidate of a stopped rollout, and how to end that. It returns "" if no user does.

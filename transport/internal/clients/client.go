@@ -41,6 +41,7 @@ type Client struct {
 	Lag    time.Duration // age of the oldest change that it has not confirmed
 
 	session    string
+	tokenID    string
 	edgeToken  bool
 	unreadable bool // it has the revision, but cannot read a definition
 
@@ -62,7 +63,7 @@ func clientOf(s *hoistv1.ClientStatus) Client {
 		Protocol: s.GetProtocol(), Form: s.GetForm(), Via: s.GetVia(), Address: s.GetAddress(),
 		TokenName: s.GetTokenName(), Connections: s.GetConnections(), CountsRequests: s.GetCountsRequests(),
 		Epoch: s.GetEpoch(), Revision: s.GetRevision(), Heard: time.Duration(s.GetAgeMs()) * time.Millisecond,
-		session: c.GetSession(), edgeToken: s.GetEdgeToken(),
+		session: c.GetSession(), tokenID: s.GetTokenId(), edgeToken: s.GetEdgeToken(),
 	}
 }
 

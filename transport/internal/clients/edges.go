@@ -5,7 +5,6 @@ import (
 	"strings"
 	"time"
 
-	"github.com/hoistflags/hoist/fsm"
 	"github.com/hoistflags/hoist/fsm/model"
 	hoistv1 "github.com/hoistflags/hoist/transport/api/hoist/v1"
 )
@@ -60,26 +59,25 @@ func (d *Directory) withoutDeparted(scope model.Scope, all []*hoistv1.ClientStat
 		}
 	}
 	departed := map[*hoistv1.ClientStatus]bool{}
-	var tokens []*fsm.Token
+	var tokens tokenIndex
 	for _, s := range edges {
 		if s.GetConnections() > 0 || s.GetClosing() {
 			continue
 		}
 		if tokens == nil {
-			tokens = d.tokens(scope.Tenant)
+			tokens = d.indexTokens(scope)
 		}
-		departed[s] = isDismissed(s, scope, tokens) || d.registry.Environment(scope).isReplaced(s, edges)
+		departed[s] = isDismissed(s, tokens) || d.registry.Environment(scope).isReplaced(s, edges)
 	}
 	return slices.DeleteFunc(all, func(s *hoistv1.ClientStatus) bool { return s.GetClosing() || departed[s] })
 }
 
-// isDismissed reports whether the token of an edge is revoked. A status has only the token's name, so every token that it can refer to must
-// be revoked. Expiry does not count, because it is not an operator's decision.
-func isDismissed(s *hoistv1.ClientStatus, scope model.Scope, tokens []*fsm.Token) (revoked bool) {
+// isDismissed reports whether every token that the status of an edge can refer to is revoked. Expiry does not count, because it is not an
+// operator's decision.
+func isDismissed(s *hoistv1.ClientStatus, tokens tokenIndex) (revoked bool) {
 	lastSeen := time.Now().UnixMilli() - s.GetAgeMs()
-	for _, t := range tokens {
-		if tokenName(t) != s.GetTokenName() || (t.Kind == model.TokenEdge) != s.GetEdgeToken() || !t.Covers(scope.Environment) ||
-			t.CreatedAt > lastSeen {
+	for _, t := range tokens[tokenRefOf(s)] {
+		if (t.Kind == model.TokenEdge) != s.GetEdgeToken() || t.CreatedAt > lastSeen {
 			continue
 		}
 		if revoked = t.RevokedAt > 0; !revoked {

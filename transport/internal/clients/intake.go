@@ -1,7 +1,6 @@
 package clients
 
 import (
-	"cmp"
 	"crypto/sha256"
 	"encoding/hex"
 	"net"
@@ -44,14 +43,12 @@ type Caller struct {
 func (c Caller) describe(s *hoistv1.ClientStatus) *hoistv1.ClientStatus {
 	host, _, _ := net.SplitHostPort(c.Address) // empty for an in-memory connection
 	s.Protocol, s.Address, s.Via, s.Connections = c.Protocol, printable(host), "", 0
-	s.TokenName, s.ClientToken, s.EdgeToken, s.ScopedToken = "", false, false, c.isScoped()
+	s.TokenId, s.TokenName, s.ClientToken, s.EdgeToken, s.ScopedToken = "", "", false, false, c.isScoped()
 	if t := c.Token; t != nil {
-		s.TokenName, s.ClientToken, s.EdgeToken = tokenName(t), t.Kind == model.TokenClient, t.Kind == model.TokenEdge
+		s.TokenId, s.TokenName, s.ClientToken, s.EdgeToken = t.ID, tokenName(t), t.Kind == model.TokenClient, t.Kind == model.TokenEdge
 	}
 	return s
 }
-
-func tokenName(t *fsm.Token) string { return printable(cmp.Or(t.Name, t.ID)) }
 
 // isScoped reports whether the caller subscribes with a scoped token.
 func (c Caller) isScoped() bool {
@@ -216,7 +213,7 @@ func sanitize(in *hoistv1.ClientStatus) *hoistv1.ClientStatus {
 		Sdk:                printable(c.GetSdk()),
 		SdkVersion:         printable(c.GetSdkVersion()),
 	}
-	for _, text := range []*string{&s.Epoch, &s.Via, &s.Protocol, &s.Address, &s.TokenName} {
+	for _, text := range []*string{&s.Epoch, &s.Via, &s.Protocol, &s.Address, &s.TokenId, &s.TokenName} {
 		*text = printable(*text)
 	}
 	if last := in.GetLastChange(); last != nil {

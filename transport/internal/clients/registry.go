@@ -156,7 +156,7 @@ func (e *Environment) record(s *hoistv1.ClientStatus, heard time.Time) *entry {
 		found.lastSeen = heard
 	}
 	found.lifetime.extend(heard)
-	e.recordTokenUse(s, heard)
+	e.recordTokenUse(s, heard, found.firstSeen)
 	if old == nil && isReportingEdge(s) || found.copied && s.GetClosing() {
 		select {
 		case e.copiesDue <- struct{}{}:
@@ -269,7 +269,7 @@ func copyStatus(s *hoistv1.ClientStatus) *hoistv1.ClientStatus {
 		Unreadable: s.GetUnreadable(), UnreadableCount: s.GetUnreadableCount(), Closing: s.GetClosing(),
 		Via: s.GetVia(), Protocol: s.GetProtocol(),
 		CannotConfirm: s.GetCannotConfirm(), ClientToken: s.GetClientToken(), EdgeToken: s.GetEdgeToken(), Address: s.GetAddress(),
-		TokenName: s.GetTokenName(), Connections: s.GetConnections(), ScopedToken: s.GetScopedToken(),
+		TokenId: s.GetTokenId(), TokenName: s.GetTokenName(), Connections: s.GetConnections(), ScopedToken: s.GetScopedToken(),
 		CountsRequests: s.GetCountsRequests(), Idle: s.GetIdle(),
 	}
 }

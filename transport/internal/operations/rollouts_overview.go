@@ -27,6 +27,7 @@ const requestCheckScope = "; the request check sees errors and slowness, " +
 type flagTraffic struct {
 	counting, other []string // the applications that evaluate the flag, by whether they count requests
 	checked         []string // counting, with the tokens that count if some do not
+	ambiguous       []string // counting, with the names that stand for several tokens
 	possible        []string // those that get all flags, and do not report which of them they evaluate
 	starting        []string // those that count requests, and may not have reported their first evaluations yet
 	countsRequests  bool     // any application of the environment does
@@ -47,7 +48,7 @@ func (rollouts Rollouts) countingApplications(ctx context.Context, scope model.S
 
 // withTokens names the part of an application that uses some tokens, as in "server with token billing".
 func withTokens(application string, tokens []string) string {
-	tokens = slices.DeleteFunc(slices.Clone(tokens), func(name string) bool { return name == "" }) // older servers send no names
+	tokens = slices.DeleteFunc(slices.Clone(tokens), func(name string) bool { return name == "" }) // see clients.Coverage
 	if len(tokens) == 0 {
 		return application
 	}
@@ -67,20 +68,17 @@ func (rollouts Rollouts) readTraffic(ctx context.Context, env *fsm.Environment, 
 	}
 	for _, a := range counts.GetFlag().GetApplications() {
 		name, coverage := a.GetApplication(), counting[a.GetApplication()]
-		switch {
-		case a.GetClientToken():
-			t.other = append(t.other, name)
-			continue
-		case len(coverage.Counted) == 0:
+		if a.GetClientToken() {
+			coverage = clients.Coverage{}
+		}
+		if len(coverage.Uncounted) > 0 || !hasCountingProcess(coverage) {
 			t.other = append(t.other, withTokens(name, coverage.Uncounted))
+		}
+		if !hasCountingProcess(coverage) {
 			continue
-		case len(coverage.Uncounted) > 0:
-			t.checked = append(t.checked, withTokens(name, coverage.Counted))
-			t.other = append(t.other, withTokens(name, coverage.Uncounted))
-		default:
-			t.checked = append(t.checked, name)
 		}
 		t.counting = append(t.counting, name)
+		t.addCounted(&t.checked, name, coverage)
 		t.perSecond += float64(max(a.GetEvaluations(), a.GetIndirectEvaluations())) / period.Seconds()
 	}
 	for _, route := range env.Routes() {
@@ -95,20 +93,29 @@ func (rollouts Rollouts) readTraffic(ctx context.Context, env *fsm.Environment, 
 	}
 	if len(t.counting) == 0 && t.countsRequests {
 		for _, name := range rollouts.directory.StartingApplications(ctx, model.Scope{Tenant: env.Tenant(), Environment: env.Key()}) {
-			t.addStarting(name, counting[usage.StoredName(name)])
+			coverage := counting[usage.StoredName(name)]
+			if len(coverage.Uncounted) > 0 {
+				t.possible = append(t.possible, withTokens(name, coverage.Uncounted))
+			}
+			t.addCounted(&t.starting, name, coverage)
 		}
 	}
 	return t
 }
 
-// addStarting adds an application that may not have reported its first evaluations yet.
-func (t *flagTraffic) addStarting(name string, coverage clients.Coverage) {
-	if len(coverage.Uncounted) > 0 {
-		t.possible = append(t.possible, withTokens(name, coverage.Uncounted))
+func hasCountingProcess(c clients.Coverage) bool { return len(c.Counted)+len(c.Ambiguous) > 0 }
+
+// addCounted adds the part of an application that counts requests to a list, or to t.ambiguous. It names the tokens of that part unless
+// it is the whole application.
+func (t *flagTraffic) addCounted(list *[]string, name string, coverage clients.Coverage) {
+	if len(coverage.Ambiguous) > 0 {
+		t.ambiguous = append(t.ambiguous, withTokens(name, coverage.Ambiguous))
+	}
+	if len(coverage.Uncounted)+len(coverage.Ambiguous) > 0 {
 		name = withTokens(name, coverage.Counted)
 	}
 	if len(coverage.Counted) > 0 {
-		t.starting = append(t.starting, name)
+		*list = append(*list, name)
 	}
 }
 
@@ -132,12 +139,12 @@ func (rollouts Rollouts) addOverview(
 	_, last := weightRange(r)
 	warnIf(last < model.All, "the last weight is %s, and the completion then jumps to 100 %% without a hold or a check; "+
 		"to check that too, end the steps with 100", sentence.Percent(sentence.PercentOfWeight(int(last))))
-	warnIf(len(t.counting)+len(t.other)+len(t.possible)+len(t.starting) == 0,
+	warnIf(len(t.counting)+len(t.other)+len(t.possible)+len(t.starting)+len(t.ambiguous) == 0,
 		"no application has evaluated %s in %s in the last day; check the key and the environment, "+
 			"unless it was deployed in the last minute", r.Flag, env.Key())
 	warnIf(check == nil && c.Template != "" && t.countsRequests, "template %s drops the request check of the built-in plan; "+
 		"to keep it, add `{name: requests, requests: {}}` to the template's background metrics", c.Template)
-	warnIf(check != nil && t.countsRequests && len(t.counting)+len(t.starting) == 0 && len(t.other) > 0,
+	warnIf(check != nil && t.countsRequests && len(t.counting)+len(t.starting)+len(t.ambiguous) == 0 && len(t.other) > 0,
 		"no application of %s counts requests, so the rollout will wait; add the SDK's middleware, or use other metrics or --no-analysis%s",
 		r.Flag, warnings.ChangeOptionIn(env))
 	if earlier := lastCompletion(env, r); earlier != nil && earlier.Plan().Target.Equal(c.Plan.Target) {
@@ -215,6 +222,7 @@ func (t flagTraffic) describe(check *model.Requests) string {
 		add(t.checked, "checked")
 		add(t.other, "unchecked: no requests are counted")
 	}
+	add(t.ambiguous, "may be unchecked: several tokens have this name; upgrade all servers and edges to distinguish them")
 	add(t.starting, "just connected, counts requests")
 	add(t.possible, "unchecked: may evaluate the flag")
 	return cmp.Or(strings.Join(parts, "; "), "none in the last day")

@@ -90,9 +90,12 @@ func (c *canary) connect(name string, behindEdge bool) (sdk *client.Client, cras
 	return sdk, func() { link.setCut(true); sdk.Close() }
 }
 
-// useNewToken creates the token with which further processes connect.
-func (c *canary) useNewToken(name string, scope ...string) {
-	c.serverToken = c.createToken(name, model.Grant{Kind: model.TokenServer, Name: name, Environments: []string{"dev"}, Scope: scope})
+// useNewToken creates the token with which further processes connect, and returns its ID.
+func (c *canary) useNewToken(name string, scope ...string) (id string) {
+	id = fmt.Sprintf("token%07d", len(c.log.store.State().Tokens(fsm.DefaultTenant)))
+	c.serverToken = c.createToken(id, model.Grant{Kind: model.TokenServer, Name: name, Environments: []string{"dev"}, Scope: scope})
+	synctest.Wait() // for the edge to receive the token
+	return id
 }
 
 // startProcess connects a client that counts requests.
@@ -246,8 +249,9 @@ func TestRequestHealth_IgnoresCrashesOnlyIfTheScopeExcludesTheFlag(t *testing.T)
 	for scope, want := range map[string]model.Phase{"key:search-*": model.PhaseCompleted, "key:check*": model.PhaseHolding} {
 		t.Run(scope, func(t *testing.T) {
 			withCanary(t, func(c *canary) {
+				c.useNewToken("app")
 				shop, _ := c.startProcess("server", false)
-				c.useNewToken("search", scope)
+				c.useNewToken("app", scope)
 				c.mustRun("rollout start checkout --steps 50 --hold 90s")
 				for range 6 {
 					_, crash := c.startProcess("server", false)

@@ -11,6 +11,8 @@ import (
 
 	"github.com/hoistflags/hoist/evaluator"
 	"github.com/hoistflags/hoist/fsm/model"
+	"github.com/hoistflags/hoist/transport"
+	"github.com/hoistflags/hoist/transport/auth"
 	"github.com/hoistflags/hoist/transport/client"
 )
 
@@ -72,24 +74,99 @@ func TestRolloutStart_NamesApplicationsAndWhatIsUnchecked(t *testing.T) {
 	})
 }
 
+// requireApplications lets sdk report its evaluations, and then checks the beginning of a start's list of applications.
+func (c *canary) requireApplications(sdk *client.Client, want string) {
+	c.runCheckouts(sdk, 7, 10*time.Second)
+	require.Contains(c.t, c.mustRun("rollout start checkout --dry-run"), "applications: "+want)
+}
+
 func TestRolloutStart_NamesATokenWhoseProcessesDoNotCount(t *testing.T) {
 	withCanary(t, func(c *canary) {
 		c.useNewToken("shop")
 		shop, _ := c.startProcess("server", false)
-		requireApplications := func(want string) {
-			c.runCheckouts(shop, 7, 10*time.Second)
-			require.Contains(c.t, c.mustRun("rollout start checkout --dry-run"), "applications: "+want)
-		}
 		c.useNewToken("search", "key:search-*")
 		c.connect("server", false)
-		requireApplications("server (checked)")
+		c.requireApplications(shop, "server (checked)")
 
 		c.useNewToken("billing")
 		c.connect("server", false)
-		requireApplications("server with token shop (checked); server with token billing (unchecked")
+		c.requireApplications(shop, "server with token shop (checked); server with token billing (unchecked")
 
 		c.startProcess("server", false)
-		requireApplications("server (checked)")
+		c.requireApplications(shop, "server (checked)")
+	})
+}
+
+// useEdgeWithAuth replaces the edge for further processes with one that checks their tokens.
+func (c *canary) useEdgeWithAuth() {
+	_, upstream := c.serveInMemory(c.api)
+	addresses := []string{"http://localhost"}
+	token := c.createToken("authedge", model.Grant{Kind: model.TokenEdge, Environments: []string{"dev"}})
+	replica, err := client.OpenReplica(client.ReplicaConfig{
+		Addresses: addresses, HTTPClient: upstream, Environment: "dev", Token: token, ReportUse: true, Edge: true,
+	})
+	require.NoError(c.t, err)
+	c.t.Cleanup(func() { replica.Close() })
+	keyring, err := auth.OpenKeyring(auth.KeyringConfig{
+		Addresses: addresses, HTTPClient: upstream, Environments: []string{"dev"}, Token: token,
+	})
+	require.NoError(c.t, err)
+	c.t.Cleanup(func() { keyring.Close() })
+	c.edge, err = transport.NewEdge(transport.EdgeConfig{
+		Followed: []transport.Followed{{Environment: "dev", Replica: replica}}, Keyring: keyring, StreamAge: loopStreamAge,
+	})
+	require.NoError(c.t, err)
+}
+
+func TestRolloutStart_DistinguishesTokensWithTheSameName(t *testing.T) {
+	for _, behindEdge := range []bool{false, true} {
+		withCanary(t, func(c *canary) {
+			c.useEdgeWithAuth()
+			countingID := c.useNewToken("app")
+			shop, _ := c.startProcess("server", behindEdge)
+			c.useNewToken("app", "key:search-*")
+			c.connect("server", behindEdge)
+			c.requireApplications(shop, "server (checked)\n")
+
+			otherID := c.useNewToken("app")
+			c.connect("server", behindEdge)
+			c.requireApplications(shop, fmt.Sprintf(
+				"server with token app [%s] (checked); server with token app [%s] (unchecked: no requests", countingID, otherID))
+
+			c.startProcess("server", behindEdge)
+			c.requireApplications(shop, "server (checked)\n")
+		})
+	}
+}
+
+func TestRolloutStart_NamesUncheckedProcessesWithoutAToken(t *testing.T) {
+	withCanary(t, func(c *canary) {
+		c.useNewToken("shop")
+		shop, _ := c.startProcess("server", false)
+		c.connect("server", true)
+		c.requireApplications(shop, "server with token shop (checked); server (unchecked")
+	})
+}
+
+func TestRolloutStart_FollowsDeploymentsThatRemoveAndRestoreCounting(t *testing.T) {
+	withCanary(t, func(c *canary) {
+		c.useNewToken("shop")
+		counting, _ := c.startProcess("server", false)
+		c.requireApplications(counting, "server (checked)\n")
+		counting.Close()
+		require.Contains(c.t, c.mustRun("rollout start checkout --dry-run"), "server (checked)\n", "a job may run only now and then")
+
+		counting, _ = c.startProcess("server", false)
+		c.connect("server", false)
+		c.requireApplications(counting, "server (checked)\n")
+		counting.Close()
+		require.Contains(c.t, c.mustRun("rollout start checkout --dry-run"), "applications: server with token shop (unchecked")
+
+		time.Sleep(time.Second)
+		counting, _ = c.startProcess("server", false)
+		c.requireApplications(counting, "server (checked)\n")
+		counting.Close()
+		require.Contains(c.t, c.mustRun("rollout start checkout --dry-run"), "server (checked)\n", "a worker may fork for each job")
 	})
 }
 

@@ -577,9 +577,10 @@ type ClientStatus struct {
 	CannotConfirm bool `protobuf:"varint,12,opt,name=cannot_confirm,json=cannotConfirm,proto3" json:"cannot_confirm,omitempty"`
 	// The client authenticated with a client token, so it counts against the limits for those.
 	ClientToken bool `protobuf:"varint,13,opt,name=client_token,json=clientToken,proto3" json:"client_token,omitempty"`
-	// The client's network address and the name of its token, as the edge saw them.
+	// The client's network address, and the name and ID of its token, as the edge saw them. Older edges omit the ID.
 	Address   string `protobuf:"bytes,14,opt,name=address,proto3" json:"address,omitempty"`
 	TokenName string `protobuf:"bytes,15,opt,name=token_name,json=tokenName,proto3" json:"token_name,omitempty"`
+	TokenId   string `protobuf:"bytes,24,opt,name=token_id,json=tokenId,proto3" json:"token_id,omitempty"`
 	// The number of streams that the client has open at the edge.
 	Connections uint32 `protobuf:"varint,17,opt,name=connections,proto3" json:"connections,omitempty"`
 	// The client authenticated with an edge token.
@@ -746,6 +747,13 @@ func (x *ClientStatus) GetAddress() string {
 func (x *ClientStatus) GetTokenName() string {
 	if x != nil {
 		return x.TokenName
+	}
+	return ""
+}
+
+func (x *ClientStatus) GetTokenId() string {
+	if x != nil {
+		return x.TokenId
 	}
 	return ""
 }
@@ -2358,7 +2366,7 @@ const file_hoist_v1_sync_proto_rawDesc = "" +
 	"\binstance\x18\x04 \x01(\tR\binstance\x12\x10\n" +
 	"\x03sdk\x18\x05 \x01(\tR\x03sdk\x12\x1f\n" +
 	"\vsdk_version\x18\x06 \x01(\tR\n" +
-	"sdkVersion\"\xe7\x05\n" +
+	"sdkVersion\"\x82\x06\n" +
 	"\fClientStatus\x12,\n" +
 	"\x06client\x18\x01 \x01(\v2\x14.hoist.v1.ClientInfoR\x06client\x12\x1a\n" +
 	"\bsequence\x18\x02 \x01(\x04R\bsequence\x12\x14\n" +
@@ -2382,7 +2390,8 @@ const file_hoist_v1_sync_proto_rawDesc = "" +
 	"\fclient_token\x18\r \x01(\bR\vclientToken\x12\x18\n" +
 	"\aaddress\x18\x0e \x01(\tR\aaddress\x12\x1d\n" +
 	"\n" +
-	"token_name\x18\x0f \x01(\tR\ttokenName\x12 \n" +
+	"token_name\x18\x0f \x01(\tR\ttokenName\x12\x19\n" +
+	"\btoken_id\x18\x18 \x01(\tR\atokenId\x12 \n" +
 	"\vconnections\x18\x11 \x01(\rR\vconnections\x12\x1d\n" +
 	"\n" +
 	"edge_token\x18\x12 \x01(\bR\tedgeToken\x12!\n" +

@@ -1,0 +1,56 @@
+package clients
+
+import (
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/hoistflags/hoist/evaluator"
+	"github.com/hoistflags/hoist/fsm"
+	"github.com/hoistflags/hoist/fsm/model"
+	hoistv1 "github.com/hoistflags/hoist/transport/api/hoist/v1"
+	"github.com/hoistflags/hoist/transport/internal/peers"
+)
+
+// An older edge relays the name of a token without its ID.
+func TestCountingApplications_TrustsTokenNameOnlyIfItIsUnique(t *testing.T) {
+	for name, c := range map[string]struct {
+		namesake fsm.Token
+		want     Coverage
+	}{
+		"valid namesake":   {fsm.Token{}, Coverage{Ambiguous: []string{"app"}}},
+		"revoked namesake": {fsm.Token{RevokedAt: 1}, Coverage{Counted: []string{"app"}}},
+	} {
+		t.Run(name, func(t *testing.T) {
+			grant := model.Grant{Kind: model.TokenServer, Name: "app"}
+			c.namesake.ID, c.namesake.Grant = "second", grant
+			tokens := func(string) []*fsm.Token { return []*fsm.Token{{ID: "first", Grant: grant}, &c.namesake} }
+			registry := new(Registry)
+			d := NewDirectory(registry, &peers.Local{}, nil, existingEnvironments{}, tokens, nil,
+				func(model.Scope, *fsm.Token, string) bool { return false })
+			require.NoError(t, registry.Environment(model.Scope{}).Report(Caller{}, &hoistv1.ReportUseRequest{
+				Downstream: []*hoistv1.ClientStatus{
+					{Client: &hoistv1.ClientInfo{Session: "a", Application: "server"}, TokenName: "app", CountsRequests: true},
+					{Client: &hoistv1.ClientInfo{Session: "b", Application: "server"}, TokenName: "app"},
+				},
+			}))
+			require.Equal(t, map[string]Coverage{"server": c.want}, d.CountingApplications(t.Context(), model.Scope{}, "checkout"))
+		})
+	}
+}
+
+func TestIsDismissed_IgnoresNamesakesIfTheStatusHasTheID(t *testing.T) {
+	grant := model.Grant{Kind: model.TokenEdge, Name: "edge"}
+	d := &Directory{tokens: func(string) []*fsm.Token {
+		return []*fsm.Token{{ID: "revoked", Grant: grant, RevokedAt: 1}, {ID: "valid", Grant: grant}}
+	}}
+	for id, want := range map[string]bool{"revoked": true, "valid": false, "": false} {
+		status := &hoistv1.ClientStatus{TokenId: id, TokenName: "edge", EdgeToken: true}
+		require.Equal(t, want, isDismissed(status, d.indexTokens(model.Scope{})), "ID %q", id)
+	}
+}
+
+type existingEnvironments struct{}
+
+func (existingEnvironments) Live(_, _ string) (*evaluator.Live, bool) { return nil, true }
+func (existingEnvironments) At(model.Scope) (string, uint64)          { return "", 0 }

@@ -25,6 +25,15 @@ func createManualRoles(t *testing.T) map[string]string {
 	return tokens
 }
 
+func TestDenial_NamesTheEnvironmentOfTheToken(t *testing.T) {
+	t.Parallel()
+	startDevServer(t)
+	hoisttest.UseToken(t, createManualRoles(t)["on-call"])
+	mustFail(t, failure.ExitDenied, "try: the same command with -e production", "flag", "list")
+	mustRunLine(t, "flag list -e production")
+	mustFail(t, failure.ExitDenied, "try: "+failure.PermissionHint, "flag", "list", "-e", "dev")
+}
+
 // The procedures of "Going back" in docs/choosing.md.
 func TestIncident_NeedsOnlyRolesInItsEnvironment(t *testing.T) {
 	t.Parallel()

@@ -13,6 +13,7 @@ import (
 
 	"github.com/hoistflags/hoist/cmd/hoist/internal/command"
 	"github.com/hoistflags/hoist/cmd/hoist/internal/failure"
+	"github.com/hoistflags/hoist/cmd/hoist/internal/remote"
 	"github.com/hoistflags/hoist/internal/format/phrase"
 	"github.com/hoistflags/hoist/internal/format/spelling"
 	hoistv1 "github.com/hoistflags/hoist/transport/api/hoist/v1"
@@ -54,6 +55,26 @@ func nearestKey(ctx context.Context, a *command.App, c *cobra.Command, code, mes
 		}
 	}
 	return ""
+}
+
+// environmentHint returns the remedy for a denial in the default environment if the caller's token is for other environments, or "". It
+// does not select one of them, because a write would then reach an environment that the caller has not named.
+func environmentHint(ctx context.Context, a *command.App, c *cobra.Command) string {
+	if option := c.Flags().Lookup("env"); option == nil || option.Changed || a.Target.Environment != remote.DefaultEnvironment {
+		return ""
+	}
+	ctx, cancel := context.WithTimeout(ctx, 2*time.Second) // the suggestion is optional
+	defer cancel()
+	n, err := a.Connect()
+	if err != nil {
+		return ""
+	}
+	self, err := n.Tokens.Self(ctx, &hoistv1.SelfRequest{})
+	environments := self.GetToken().GetEnvironments()
+	if err != nil || len(environments) == 0 || slices.Contains(environments, n.Environment) {
+		return ""
+	}
+	return "the same command with -e " + strings.Join(environments, " or -e ")
 }
 
 // promotionHint returns the next promotion for an edit of a flag that only an earlier environment has, or "".

@@ -80,7 +80,7 @@ func Run(ctx context.Context, args []string, vars input.Variables, stdout, stder
 		f.Try = cmp.Or(nextCommand(a, command, args, client.Info(err)), f.Try)
 	}
 	if f.Try == failure.PermissionHint {
-		f.Try = permissionHint(command, code, a.Target.UsesWorkload())
+		f.Try = cmp.Or(environmentHint(ctx, a, command), permissionHint(command, code, a.Target.UsesWorkload()))
 	}
 	if f.Message != "" {
 		fmt.Fprintln(stderr, output.WrapMessage(stderr, "hoist: "+output.Escaped(f.Message, "\n\t")))

@@ -19,3 +19,12 @@ func TestDecodeFlag_RejectsValueAtNestingLimit(t *testing.T) {
 	require.ErrorAs(t, err, &problems)
 	require.Equal(t, "/variants/a", problems[0].Field)
 }
+
+func TestDecodeFlag_ConvertsPercentagesToWeights(t *testing.T) {
+	flag, sources, err := shortform.DecodeFlag([]byte(`{"key":"a","type":"boolean","default":{"split":{"on":"12.5%","off":"87.5 %"}}}`))
+	require.NoError(t, err)
+	want := []evaluator.Weight{{Variant: "on", Weight: 12_500}, {Variant: "off", Weight: 87_500}}
+	require.ElementsMatch(t, want, flag.Default.Split.Weights)
+	first := flag.Default.Split.Weights[0].Variant
+	require.Equal(t, "/default/split/"+first, sources.Resolve("/default/split/weights/0/weight"))
+}

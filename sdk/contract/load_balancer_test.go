@@ -195,7 +195,7 @@ func TestLoadBalancer_ServesWithoutQuorum(t *testing.T) {
 }
 
 // This benchmark is a test because the harness needs a testing.T. It fails if a median is outside its limit.
-func TestLoadBalancer_KillMeetsTimeGoals(t *testing.T) {
+func TestLoadBalancer_KillArrivesWithinLimits(t *testing.T) {
 	skipUnlessExhaustive(t)
 	const runs = 5
 	for _, row := range []struct {

@@ -291,18 +291,14 @@ func (b *failoverBench) show(r failoverResult) error {
 	if b.Output != "table" {
 		return b.ShowJSON(r)
 	}
-	v := output.View{Header: []string{"WHAT", "P50 MS", "P99 MS", "GOAL MS", "COUNT"}}
-	row := func(description string, q timing.Quantiles, goal string, count int) {
-		v.Rows = append(v.Rows, []string{description, fmt.Sprintf("%.0f", q.P50), fmt.Sprintf("%.0f", q.P99), goal, fmt.Sprint(count)})
+	v := output.View{Header: []string{"WHAT", "P50 MS", "P99 MS", "COUNT"}}
+	row := func(description string, q timing.Quantiles, count int) {
+		v.Rows = append(v.Rows, []string{description, fmt.Sprintf("%.0f", q.P50), fmt.Sprintf("%.0f", q.P99), fmt.Sprint(count)})
 	}
-	row("next write after SIGKILL of the leader", r.Failover, "700 / 1200", r.Kills)
-	row("longest write gap of a graceful restart", r.Gap, "- / 100", r.Restarts)
+	row("next write after SIGKILL of the leader", r.Failover, r.Kills)
+	row("longest write gap of a graceful restart", r.Gap, r.Restarts)
 	for _, s := range r.Startups {
-		goal := "2000"
-		if s.Flags <= 10_000 {
-			goal = "300"
-		}
-		row(fmt.Sprintf("first evaluation after SIGKILL, %d flags", s.Flags), timing.Quantiles{P50: s.Ms, P99: s.Ms}, goal, 3)
+		row(fmt.Sprintf("first evaluation after SIGKILL, %d flags", s.Flags), timing.Quantiles{P50: s.Ms, P99: s.Ms}, 3)
 	}
 	if err := b.App.Show(v); err != nil {
 		return err

@@ -33,7 +33,8 @@ func isServerSideApplication(s *hoistv1.ClientStatus) bool {
 	return !s.GetClientToken() && !s.GetEdgeToken()
 }
 
-// tokenUses holds when a process of each use was last heard from, and when its newest process started.
+// tokenUses holds when a process of each use was last heard from, and when its newest process started. A process that does not count
+// requests yet may still do so, so its start is recorded only when it exits.
 type tokenUses map[tokenUse]struct{ heard, started time.Time }
 
 // Coverage has the sorted names of an application's tokens that can read a flag, by whether any of their processes counts requests. A
@@ -67,14 +68,14 @@ func (d *Directory) CountingApplications(ctx context.Context, scope model.Scope,
 type useState struct {
 	countsNow      bool  // a running process counts requests
 	newestCounting int64 // milliseconds since the last start of a process that has counted, running or not
-	newestOther    int64 // likewise for the running processes that do not count
+	newestOther    int64 // likewise for the processes that have not
 }
 
 // noProcess is the age in a useState if there is no such process.
 const noProcess = math.MaxInt64
 
-// isCounted reports whether a running process counts requests, or one has done so since the last deployment. The child of a worker that
-// forks for each job is newer than its parent, whereas a deployment without the middleware is newer than all processes that had it.
+// isCounted reports whether a running process or the newest process counts requests. The child of a worker that forks for each job is
+// newer than its parent, whereas a deployment without the middleware is newer than all processes that had it.
 func (u *useState) isCounted() bool { return u.countsNow || u.newestCounting < u.newestOther }
 
 // summarizeUses combines the results of recentTokenUses with the list of all clients.
@@ -90,16 +91,18 @@ func summarizeUses(recent, clients []*hoistv1.ClientStatus, access flagAccess) m
 	for _, s := range recent {
 		if state := stateOf(s); s.GetCountsRequests() {
 			state.newestCounting = min(state.newestCounting, s.GetAgeMs())
+		} else {
+			state.newestOther = min(state.newestOther, s.GetAgeMs())
 		}
 	}
 	for _, s := range clients {
-		if !isServerSideApplication(s) || ageOf(s.GetAgeMs()) > silentAfter {
+		if !isServerSideApplication(s) {
 			continue
 		}
-		if state := stateOf(s); s.GetCountsRequests() {
-			state.countsNow = true
-		} else {
+		if state := stateOf(s); !s.GetCountsRequests() {
 			state.newestOther = min(state.newestOther, s.GetKnownMs())
+		} else if ageOf(s.GetAgeMs()) <= silentAfter && !hasLostStream(s) {
+			state.countsNow = true
 		}
 	}
 	return states
@@ -151,14 +154,14 @@ func (e *Environment) recordTokenUse(s *hoistv1.ClientStatus, heard, started tim
 	if heard.After(times.heard) {
 		times.heard = heard
 	}
-	if started.After(times.started) {
+	if started.After(times.started) && (s.GetCountsRequests() || s.GetClosing()) {
 		times.started = started
 	}
 	uses[tokenUseOf(s)] = times
 }
 
 // recentTokenUses returns a status for each recent use of a token with counting, and for each without. Its AgeMs is the time since the
-// newest process started.
+// newest recorded start, or centuries if there is none.
 func (e *Environment) recentTokenUses() (list []*hoistv1.ClientStatus) {
 	e.mu.Lock()
 	defer e.mu.Unlock()

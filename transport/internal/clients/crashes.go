@@ -75,8 +75,11 @@ func crashOf(s *hoistv1.ClientStatus, attemptAge time.Duration) (requesthealth.C
 		EndedAgo:    ageOf(min(s.GetDisconnectedMs(), s.GetAgeMs())),
 	}
 	announcesExit := !s.GetCannotConfirm() && !s.GetClientToken() && !isReportingEdge(s)
-	hasLostStream := s.GetConnections() == 0 && s.GetDisconnectedMs() > 0
-	return c, announcesExit && !s.GetClosing() && hasLostStream && c.Counts(attemptAge)
+	return c, announcesExit && !s.GetClosing() && hasLostStream(s) && c.Counts(attemptAge)
+}
+
+func hasLostStream(s *hoistv1.ClientStatus) bool {
+	return s.GetConnections() == 0 && s.GetDisconnectedMs() > 0
 }
 
 // suspectedLosses returns the clients that have crashed or fallen silent as far as this server knows. Only an older

@@ -93,6 +93,9 @@ func (rollouts Rollouts) Move(ctx context.Context, req Request, r *hoistv1.MoveR
 	if err != nil {
 		return nil, err
 	}
+	if model.RolloutAction(r.GetMove()) == model.RolloutActionRetry {
+		problem.AddWarnings(receipt, rollouts.uncheckedWarnings(ctx, scope, r.GetId())...)
+	}
 	if receipt.GetChangeId() != "" {
 		return &hoistv1.MoveRolloutResponse{Receipt: receipt}, nil
 	}

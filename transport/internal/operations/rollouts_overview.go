@@ -14,6 +14,7 @@ import (
 	"github.com/hoistflags/hoist/internal/leader/requesthealth"
 	hoistv1 "github.com/hoistflags/hoist/transport/api/hoist/v1"
 	"github.com/hoistflags/hoist/transport/internal/clients"
+	"github.com/hoistflags/hoist/transport/internal/problem"
 	"github.com/hoistflags/hoist/transport/internal/usage"
 	"github.com/hoistflags/hoist/transport/internal/warnings"
 )
@@ -154,6 +155,25 @@ func (rollouts Rollouts) addOverview(
 	if check != nil && !t.countsRequests {
 		out.Warnings = append(out.Warnings, rollouts.describeUncounted(ctx, c.Scope))
 	}
+}
+
+// uncheckedWarnings lists the applications of a rollout if its request check misses any. A retry needs that, because it usually follows a
+// deployment, and has no overview.
+func (rollouts Rollouts) uncheckedWarnings(ctx context.Context, scope model.Scope, id string) problem.List {
+	env, ok := rollouts.store.State().Environment(scope.Tenant, scope.Environment)
+	if !ok {
+		return nil
+	}
+	r, ok := env.Rollout(id)
+	if !ok || requestCheckOf(r.Plan()) == nil {
+		return nil
+	}
+	t := rollouts.readTraffic(ctx, env, r.Flag)
+	if len(t.other)+len(t.ambiguous)+len(t.possible) == 0 {
+		return nil
+	}
+	warning := problem.New(problem.PartialData, "the request check misses applications: %s", t.describe(requestCheckOf(r.Plan())))
+	return problem.List{warning.About(model.ObjectRollout, r.ID)}
 }
 
 // lastCompletion returns the other rollout that last completed on the default or rule of r, or nil.

@@ -170,6 +170,50 @@ func TestRolloutStart_FollowsDeploymentsThatRemoveAndRestoreCounting(t *testing.
 	})
 }
 
+func TestRolloutStart_FollowsTheNewestProcessAfterItHasEnded(t *testing.T) {
+	withCanary(t, func(c *canary) {
+		requireState := func(want string) {
+			time.Sleep(time.Second)
+			require.Regexp(c.t, `applications: job [^;]*\(`+want, c.mustRun("rollout start checkout --dry-run"))
+		}
+		c.useNewToken("reports")
+		counting, crash := c.startProcess("job", false)
+		c.requireApplications(counting, "job (checked)\n")
+		crash()
+		time.Sleep(5 * time.Second) // for the server to notice that the stream has ended
+		other, _ := c.connect("job", false)
+		requireState("unchecked")
+		other.Close()
+		requireState("unchecked")
+		time.Sleep(time.Hour)
+		requireState("unchecked")
+
+		counting, _ = c.startProcess("job", false)
+		counting.Close()
+		requireState("checked")
+	})
+}
+
+func TestRolloutRetry_NamesUncheckedApplications(t *testing.T) {
+	withCanary(t, func(c *canary) {
+		c.useNewToken("shop")
+		shop, _ := c.startProcess("server", false)
+		c.requireApplications(shop, "server (checked)\n")
+		c.mustRun("rollout start checkout")
+		c.mustRun("rollout abort checkout")
+		require.NotContains(c.t, c.mustRun("rollout retry checkout"), "unchecked")
+
+		c.mustRun("rollout abort checkout")
+		c.useNewToken("billing")
+		c.connect("server", false)
+		require.Contains(c.t, c.mustRun("rollout retry checkout"), "server with token billing (unchecked")
+
+		clients := c.mustRun("clients -o wide")
+		require.Regexp(c.t, `(?m)^server .* shop +yes$`, clients)
+		require.Regexp(c.t, `(?m)^server .* billing +no$`, clients)
+	})
+}
+
 func TestRolloutStart_NamesUncheckedTokenDirectlyAfterDeployment(t *testing.T) {
 	withCanary(t, func(c *canary) {
 		c.useNewToken("search", "key:search-*")

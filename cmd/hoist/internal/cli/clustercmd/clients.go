@@ -50,7 +50,10 @@ An edge that disappears without exiting cleanly is presumed to be serving. It la
 			if err != nil {
 				return cmp.Or(unconfirmed, err)
 			}
-			v := output.View{Message: response, Header: []string{"CLIENT", "VERSION", "SDK", "STATE", "REVISION", "LAG", "HEARD", "REASON"}}
+			v := output.View{
+				Message: response, Wide: 2,
+				Header: []string{"CLIENT", "VERSION", "SDK", "STATE", "REVISION", "LAG", "HEARD", "REASON", "TOKEN", "COUNTS REQUESTS"},
+			}
 			for _, c := range response.GetClients() {
 				v.Names, v.Rows = append(v.Names, c.GetName()), append(v.Rows, clientRow(c))
 			}
@@ -108,8 +111,13 @@ func clientRow(c *hoistv1.Client) []string {
 		name += " (" + strconv.Itoa(int(c.GetConnections())) + " streams)"
 	}
 	sdk := strings.TrimSpace(c.GetSdk() + " " + c.GetSdkVersion())
+	countsRequests := "no"
+	if c.GetCountsRequests() {
+		countsRequests = "yes"
+	}
 	return []string{
 		name, c.GetApplicationVersion(), sdk, c.GetState(), revision, lag, roundedMillis(c.GetHeardMs()) + " ago", c.GetReason(),
+		c.GetTokenName(), countsRequests,
 	}
 }
 

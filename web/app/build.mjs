@@ -2,11 +2,28 @@
 // The argument "test" runs the unit tests instead, and "watch" rebuilds on every change.
 import { spawnSync } from "node:child_process";
 import { cpSync, mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
-import { join } from "node:path";
+import { join, relative } from "node:path";
 import * as esbuild from "esbuild";
 
 // With HOIST_UI_DIR, browser tests load this build instead of the one in the binary, which saves rebuilding the binary.
 const dist = process.env.HOIST_UI_DIR ?? "../dist";
+
+/**
+ * esbuild makes a chunk for each set of entry points that share a file, which splits one screen into as many as 74 small scripts. This
+ * plugin lets every dynamic import depend on the first screen and the flag screen, so that the code of each becomes a single chunk.
+ */
+const mergeChunks = {
+  name: "merge-chunks",
+  setup(build) {
+    build.onResolve({ filter: /^\./ }, ({ kind, path, resolveDir }) =>
+      kind === "dynamic-import" ? { namespace: "lazy", path: relative("src", join(resolveDir, path)) } : undefined,
+    );
+    build.onLoad({ filter: /./, namespace: "lazy" }, ({ path }) => ({
+      contents: `import "./main"; import "./screens/flag"; export * from ${JSON.stringify(`./${path}`)};`,
+      resolveDir: "src",
+    }));
+  },
+};
 
 const page = {
   entryPoints: { app: "src/main.tsx", style: "src/styles/index.css" },
@@ -90,7 +107,8 @@ if (process.argv[2] === "test") {
   if (process.argv[2] === "watch") {
     await (await esbuild.context(page)).watch();
   } else {
-    const { metafile } = await esbuild.build({ ...page, metafile: true });
+    const { metafile } = await esbuild.build({ ...page, metafile: true, write: false });
+    await esbuild.build({ ...page, plugins: [mergeChunks] });
     const cycle = findCycle(metafile.inputs);
     if (cycle) {
       console.error(`import cycle: ${cycle.join(" → ")}\nMove what these files share to a file that imports none of them.`);

@@ -1,1 +1,0 @@
-function r(n,t){let o=n.findIndex(e=>e.key===t),i=n[o]?.policy?.allowFrom??[n[o-1]?.key];return n.map(e=>e.key??"").filter(e=>e!==t&&i.includes(e))}var s=(n,t)=>n.map(o=>o.key??"").filter(o=>r(n,o).includes(t));export{r as a,s as b};

@@ -1,1 +1,0 @@
-import{a as t}from"./chunk-2LBCWPRM.js";import{c as s}from"./chunk-TMVRW4F3.js";function i({request:e}){return e?t("p",{class:"small muted",children:["This draft updates the request ",t("a",{href:s({review:e.id}),children:e.title}),e.needsApproval&&", which keeps its discussion and loses its approvals","."]}):null}export{i as a};

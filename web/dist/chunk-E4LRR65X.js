@@ -1,1 +1,0 @@
-import{e as a}from"./chunk-3RWYWGV3.js";import{a as o}from"./chunk-2LBCWPRM.js";var e=({level:t})=>t==="ok"?"check":t==="harm"?"warn":"clock";function l({health:t}){return o("span",{class:t.level==="harm"?"verdict harm":"verdict",children:[o(a,{name:e(t)}),t.label]})}export{e as a,l as b};

@@ -1,1 +1,0 @@
-import{a as r}from"./chunk-4MMJBBAB.js";var t="hoist.singleKeyShortcuts";function n(e){try{return e(localStorage)}catch{return}}var i=r(n(e=>e.getItem(t))!=="off");function a(e){i.value=e,n(o=>e?o.removeItem(t):o.setItem(t,"off"))}export{n as a,i as b,a as c};

@@ -1,1 +1,0 @@
-import{a as s}from"./chunk-2LBCWPRM.js";var i=({what:a})=>s("p",{class:"skeleton","aria-busy":"true",children:[s("span",{class:"hide",children:["Loading",a&&` ${a}`,"\u2026"]}),s("i",{}),s("i",{}),s("i",{})]});export{i as a};

@@ -1,1 +1,0 @@
-import{S as e}from"./chunk-TMVRW4F3.js";var l=()=>`hoist-checklist/${e.value?.tenant??""}`,o=null;function r(){try{return localStorage.getItem(l())}catch{return o}}function c(t){try{localStorage.setItem(l(),t)}catch{o=t}}export{r as a,c as b};

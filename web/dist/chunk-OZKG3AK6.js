@@ -1,1 +1,0 @@
-import{q as e}from"./chunk-3RWYWGV3.js";import{a as t}from"./chunk-2LBCWPRM.js";import{l as o}from"./chunk-TMVRW4F3.js";function r({state:n}){let{kind:p,text:s,detail:a}=o(n);return t("span",{class:`status-label is-${p}`,title:a?`${s} ${a}`:s,children:[t("b",{children:e(s)})," ",a&&t("span",{class:"muted",children:a})]})}export{r as a};

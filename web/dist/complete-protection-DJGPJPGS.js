@@ -1,1 +1,0 @@
-import{a}from"./chunk-PUXFI4XB.js";import"./chunk-ZNRZIKYE.js";import"./chunk-57SLJ5GK.js";import"./chunk-3RWYWGV3.js";import"./chunk-2LBCWPRM.js";import"./chunk-TMVRW4F3.js";import"./chunk-4MMJBBAB.js";import"./chunk-D76MK2RP.js";export{a as completeProtection};

@@ -1,1 +1,0 @@
-import{a,b}from"./chunk-K7HB25GD.js";import"./chunk-K3HJPBVT.js";import"./chunk-4E2FHCG3.js";import"./chunk-ZNRZIKYE.js";import"./chunk-EPXD34NN.js";import"./chunk-UJK2WULU.js";import"./chunk-3RWYWGV3.js";import"./chunk-2LBCWPRM.js";import"./chunk-TMVRW4F3.js";import"./chunk-4MMJBBAB.js";import"./chunk-D76MK2RP.js";export{b as Checklist,a as NewFlagButton};

@@ -1,1 +1,0 @@
-import{a}from"./chunk-MGTSKMIE.js";import"./chunk-BHWZF2DP.js";import"./chunk-AREYXBW5.js";import"./chunk-QRR2XVRU.js";import"./chunk-I7INQWO7.js";import"./chunk-57SLJ5GK.js";import"./chunk-UJK2WULU.js";import"./chunk-3RWYWGV3.js";import"./chunk-2LBCWPRM.js";import"./chunk-TMVRW4F3.js";import"./chunk-4MMJBBAB.js";import"./chunk-D76MK2RP.js";export{a as removeFlags};

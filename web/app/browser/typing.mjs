@@ -79,11 +79,11 @@ const typeKeys = (field, text) =>
     if (value && !date) {
       await page.keyboard.press("Delete");
     }
-    for (const [i, key] of keys.entries()) {
-      if (i === Math.ceil(keys.length / 2)) {
-        await waitForPolls(page, 1);
-      }
-      await (date ? page.keyboard.press(key) : page.keyboard.type(key));
+    const half = Math.ceil(keys.length / 2);
+    await page.keyboard.type(keys.slice(0, half).join(""));
+    if (half < keys.length) {
+      await waitForPolls(page, 1);
+      await page.keyboard.type(keys.slice(half).join(""));
     }
   });
 

@@ -356,7 +356,7 @@ web: ## Build the web UI from web/app, and run its unit tests (needs Node)
 
 checkweb: web build web/app/node_modules/.package-lock.json ## Test the web UI in a real browser (needs Chromium and Python), and fail if web/dist is out of date
 	git diff --exit-code -- web/dist
-	cd web/app && node --test --test-concurrency=3 --test-force-exit browser/*.test.mjs
+	cd web/app && node --test --test-force-exit browser/all.mjs
 
 # The browser tests run the web UI's snippets against the SDKs.
 checkweb: package-node package-browser $(PYTHON_TOOLS) $(if $(shell command -v mvn),$(JAVA_JAR))

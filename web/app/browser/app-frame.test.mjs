@@ -3,14 +3,14 @@ import assert from "node:assert/strict";
 import { after, before, test } from "node:test";
 import { gzipSync } from "node:zlib";
 import { assertAccessible } from "./accessibility.mjs";
-import { launchBrowser, startDevServer, visit } from "./harness.mjs";
+import { browser, startDevServer, visit } from "./harness.mjs";
 import { typeInto } from "./typing.mjs";
 
 const variants = [
   { key: "on", value: true },
   { key: "off", value: false },
 ];
-let hoist, browser;
+let hoist;
 
 before(async () => {
   const flags = ["beta-banner", "checkout", "search"].map((key) => ({
@@ -22,16 +22,10 @@ before(async () => {
     default: { variant: "on" },
   }));
   flags[0].prerequisites = [{ flag: "search", variants: ["on"] }];
-  [hoist, browser] = await Promise.all([
-    startDevServer({ flags, segments: [{ key: "beta-testers", include: ["user-1"] }] }),
-    launchBrowser(),
-  ]);
+  hoist = await startDevServer({ flags, segments: [{ key: "beta-testers", include: ["user-1"] }] });
 });
 
-after(async () => {
-  await browser?.close();
-  hoist?.stop();
-});
+after(() => hoist?.stop());
 
 const open = (t, address = "?env=dev") => visit(t, browser, hoist.url, hoist.admin, address);
 const waitForHeading = (page, name) => page.getByRole("heading", { level: 1, name }).waitFor();

@@ -1,7 +1,7 @@
 // The policy `rollouts: approval`, and change requests that can no longer be applied.
 import assert from "node:assert/strict";
 import { after, before, test } from "node:test";
-import { addKeyRule, addMetric, addSegmentKeys, launchBrowser, startDevServer, visit } from "./harness.mjs";
+import { addKeyRule, addMetric, addSegmentKeys, browser, startDevServer, visit } from "./harness.mjs";
 import { waitForPolls, typeInto } from "./typing.mjs";
 
 const boolean = {
@@ -15,7 +15,7 @@ const boolean = {
   default: { variant: "off" },
 };
 const dev = { environment: "dev" };
-let hoist, browser, approver;
+let hoist, approver;
 
 before(async () => {
   hoist = await startDevServer({ flags: ["rolled", "compared", "paused", "blocked"].map((key) => ({ ...boolean, key })) });
@@ -24,13 +24,9 @@ before(async () => {
     metric: { key: "orders", kind: "rate", event: "order", good: "up", window: "1h" },
   });
   approver = (await hoist.call("TokenService/Create", { kind: "adm", role: "approver", owner: "bob", name: "bob" })).secret;
-  browser = await launchBrowser();
 });
 
-after(async () => {
-  await browser?.close();
-  hoist?.stop();
-});
+after(() => hoist?.stop());
 
 const open = async (t, address, token = hoist.admin) => (await visit(t, browser, hoist.url, token, `?env=dev&${address}`)).page;
 const navigateTo = (page, address) =>

@@ -5,7 +5,7 @@ import { readFileSync } from "node:fs";
 import { createServer } from "node:http";
 import { after, before, test } from "node:test";
 import { assertAccessible } from "./accessibility.mjs";
-import { addSegmentKeys, binary, launchBrowser, newContext, startDevServer, signIn, signInByForm, visit } from "./harness.mjs";
+import { addSegmentKeys, binary, browser, newContext, signInByForm, startDevServer, visit } from "./harness.mjs";
 import { pasteInto, typeInto } from "./typing.mjs";
 import { createWriteTest } from "./write-tests.mjs";
 
@@ -82,20 +82,16 @@ const flags = {
   ],
 };
 
-let hoist, url, admin, backend, call, evaluateVariant, browser;
+let hoist, url, admin, backend, call, evaluateVariant;
 
 before(async () => {
-  browser = await launchBrowser(); // first: the link that the server prints is valid for a minute
   hoist = await startDevServer(flags);
   ({ url, admin, backend, call, evaluateVariant } = hoist);
 });
 
-after(async () => {
-  await browser?.close();
-  hoist?.stop();
-});
+after(() => hoist?.stop());
 
-const testInEachMode = createWriteTest(flags, () => browser);
+const testInEachMode = createWriteTest(flags);
 const open = (t, address, options) => visit(t, browser, url, options?.token ?? admin, address, options);
 
 test("sign-in: the link that hoist dev prints works", async (t) => {
@@ -533,8 +529,7 @@ test("permissions: the UI's role table matches the server's", async () => {
 test("empty states: every list has one", async (t) => {
   const empty = await startDevServer({ flags: [] });
   t.after(() => empty.stop());
-  const { context, page } = await signIn(browser, empty.url, empty.admin);
-  t.after(() => context.close());
+  const { page } = await visit(t, browser, empty.url, empty.admin);
   for (const [screen, words] of Object.entries({
     Flags: "No flags",
     Rollouts: "No rollouts in dev",

@@ -24,7 +24,7 @@ let hoist, browser;
 before(async () => {
   [hoist, browser] = await Promise.all([
     startDevServer({ flags: ["checkout", "search", "counted", "hidden"].map(booleanFlag) }),
-    launchBrowser(),
+    launchBrowser(), // for its clipboard
   ]);
 });
 after(async () => {

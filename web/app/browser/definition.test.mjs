@@ -1,7 +1,7 @@
 // Creating flags and segments, and editing their definitions.
 import assert from "node:assert/strict";
 import { after, before, test } from "node:test";
-import { addSegmentKeys, launchBrowser, startDevServer, visit } from "./harness.mjs";
+import { addSegmentKeys, browser, startDevServer, visit } from "./harness.mjs";
 import { typeInto } from "./typing.mjs";
 import { createWriteTest } from "./write-tests.mjs";
 
@@ -40,19 +40,15 @@ const definitions = {
     { key: "max-items", kind: "config", type: "number", value: 99, tags: ["a, b"], annotations: { from: "file" } },
   ],
 };
-let hoist, browser;
+let hoist;
 
 before(async () => {
   hoist = await startDevServer(definitions);
-  browser = await launchBrowser();
 });
 
-after(async () => {
-  await browser?.close();
-  hoist?.stop();
-});
+after(() => hoist?.stop());
 
-const testInEachMode = createWriteTest(definitions, () => browser);
+const testInEachMode = createWriteTest(definitions);
 const open = (t, address) => visit(t, browser, hoist.url, hoist.admin, address);
 
 testInEachMode("config: editing the value and owner keeps the other fields", async (_, { visit, storedFlag, save }) => {

@@ -3,18 +3,8 @@ import assert from "node:assert/strict";
 import { execFileSync } from "node:child_process";
 import { createServer, request } from "node:http";
 import { join } from "node:path";
-import { after, before, test } from "node:test";
-import {
-  binary,
-  eventually,
-  launchBrowser,
-  listen,
-  makeTempDir,
-  newContext,
-  signInByForm,
-  startDevServer,
-  startServer,
-} from "./harness.mjs";
+import { test } from "node:test";
+import { binary, browser, eventually, listen, makeTempDir, newContext, signInByForm, startDevServer, startServer } from "./harness.mjs";
 import { typeInto } from "./typing.mjs";
 
 const variants = [
@@ -22,13 +12,6 @@ const variants = [
   { key: "off", value: false },
 ];
 const checkout = { key: "checkout", type: "boolean", enabled: true, variants, off: "off", default: { variant: "on" } };
-let browser;
-
-before(async () => {
-  browser = await launchBrowser();
-});
-
-after(() => browser?.close());
 
 test("reverse proxy: the UI works under a path prefix", async (t) => {
   const hoist = await startDevServer({ flags: [checkout] });

@@ -3,7 +3,7 @@ import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
 import { after, before, test } from "node:test";
 import { assertAccessible } from "./accessibility.mjs";
-import { launchBrowser, startDevServer, visit } from "./harness.mjs";
+import { browser, startDevServer, visit } from "./harness.mjs";
 import { waitForPolls, typeInto } from "./typing.mjs";
 
 const boolean = {
@@ -21,7 +21,7 @@ const rulesForCountries = (...values) => ({
 });
 const forTesters = { rules: [{ id: "testers", if: [{ operator: "segment", values: ["testers"] }], then: { variant: "on" } }] };
 const phone = { viewport: { width: 375, height: 720 }, hasTouch: true, timezoneId: "Asia/Tokyo" };
-let hoist, browser, editor;
+let hoist, editor;
 
 before(async () => {
   hoist = await startDevServer({
@@ -32,13 +32,9 @@ before(async () => {
     segments: [{ key: "testers", include: ["ann"] }],
   });
   editor = await createToken("ann", "editor");
-  browser = await launchBrowser();
 });
 
-after(async () => {
-  await browser?.close();
-  hoist?.stop();
-});
+after(() => hoist?.stop());
 
 const createToken = async (owner, role, more) => (await hoist.call("TokenService/Create", { kind: "adm", role, owner, ...more })).secret;
 const open = async (t, address, token = hoist.admin, options = {}) => (await visit(t, browser, hoist.url, token, address, options)).page;

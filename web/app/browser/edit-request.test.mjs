@@ -2,7 +2,7 @@
 import assert from "node:assert/strict";
 import { after, before, test } from "node:test";
 import { assertAccessible } from "./accessibility.mjs";
-import { launchBrowser, startDevServer, visit } from "./harness.mjs";
+import { browser, startDevServer, visit } from "./harness.mjs";
 import { pasteInto, waitForPolls, typeInto } from "./typing.mjs";
 
 const variants = [
@@ -13,7 +13,7 @@ const flag = (key, more) => ({ key, type: "boolean", enabled: true, variants, of
 const rulesForPlans = (...values) => ({
   rules: [{ id: "pilot", if: [{ attribute: "plan", operator: "in", values }], then: { variant: "on" } }],
 });
-let hoist, browser, ann, bob;
+let hoist, ann, bob;
 
 const createToken = async (owner, role) => (await hoist.call("TokenService/Create", { kind: "adm", role, owner })).secret;
 const button = (scope, name) => scope.getByRole("button", { name, exact: true });
@@ -53,13 +53,9 @@ before(async () => {
   await hoist.call("ExperimentService/PutMetric", { metric: { key: "crashes", kind: "rate", event: "crash", good: "down", window: "5m" } });
   const policy = { protected: true, requiredApprovals: 1, rollouts: "approval" };
   await hoist.call("EnvironmentService/SetPolicy", { environment: "dev", policy, fields: Object.keys(policy) });
-  browser = await launchBrowser();
 });
 
-after(async () => {
-  await browser?.close();
-  hoist?.stop();
-});
+after(() => hoist?.stop());
 
 test("edit: merges a returned request with a later write, and keeps the discussion", async (t) => {
   const id = (

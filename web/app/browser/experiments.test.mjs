@@ -1,13 +1,13 @@
 // Experiments. Users are counted only minutes after their exposure, so tests of results use mocked responses.
 import assert from "node:assert/strict";
 import { after, before, test } from "node:test";
-import { chooseAction, eventually, launchBrowser, startDevServer, visit } from "./harness.mjs";
+import { browser, chooseAction, eventually, startDevServer, visit } from "./harness.mjs";
 import { typeInto } from "./typing.mjs";
 import { createWriteTest } from "./write-tests.mjs";
 
 const colours = ["red", "blue", "green"].map((key) => ({ key, value: key }));
 const button = { type: "string", enabled: true, variants: colours.slice(0, 2), default: { variant: "red" } };
-let hoist, browser;
+let hoist;
 
 async function startServer() {
   const server = await startDevServer({
@@ -30,15 +30,11 @@ async function startServer() {
 
 before(async () => {
   hoist = await startServer();
-  browser = await launchBrowser();
 });
 
-after(async () => {
-  await browser?.close();
-  hoist?.stop();
-});
+after(() => hoist?.stop());
 
-const testInEachMode = createWriteTest(startServer, () => browser);
+const testInEachMode = createWriteTest(startServer);
 const open = (t, address, options) => visit(t, browser, hoist.url, options?.token ?? hoist.admin, address, options);
 
 /** applyRequestAndReturn applies the change request that the UI has moved to, if the mode needs one, and returns to its experiment. */

@@ -2,7 +2,7 @@
 import assert from "node:assert/strict";
 import { after, before, test } from "node:test";
 import { assertAccessible } from "./accessibility.mjs";
-import { addKeyRule, launchBrowser, startDevServer, visit } from "./harness.mjs";
+import { addKeyRule, browser, startDevServer, visit } from "./harness.mjs";
 import { typeInto } from "./typing.mjs";
 
 const dev = { environment: "dev" };
@@ -11,19 +11,15 @@ const variants = [
   { key: "off", value: false },
 ];
 const flag = (key, enabled) => ({ key, type: "boolean", enabled, variants, off: "off", default: { variant: "on" } });
-let hoist, browser;
+let hoist;
 
 before(async () => {
   hoist = await startDevServer({
     flags: [flag("pilot"), flag("dated"), ...["warned", "stalls", "fails", "killed"].map((key) => flag(key, true))],
   });
-  browser = await launchBrowser();
 });
 
-after(async () => {
-  await browser?.close();
-  hoist?.stop();
-});
+after(() => hoist?.stop());
 
 const open = async (t, address, options, token = hoist.admin) => (await visit(t, browser, hoist.url, token, address, options)).page;
 const button = (scope, name) => scope.getByRole("button", { name, exact: true });

@@ -1,8 +1,8 @@
 // The life of a flag, directly and with approval: its first rollout, a kill and unkill, and the end of an experiment.
 import assert from "node:assert/strict";
-import { after, before, test } from "node:test";
+import { test } from "node:test";
 import { assertAccessible } from "./accessibility.mjs";
-import { launchBrowser, startDevServer, visit } from "./harness.mjs";
+import { browser, startDevServer, visit } from "./harness.mjs";
 import { modes } from "./write-modes.mjs";
 import { typeInto } from "./typing.mjs";
 
@@ -18,10 +18,6 @@ const newFlag = {
   default: { variant: "on" },
 };
 const button = (scope, name) => scope.getByRole("button", { name, exact: true });
-let browser;
-
-before(async () => (browser = await launchBrowser()));
-after(() => browser?.close());
 
 for (const mode of modes) {
   test(`release of a flag (${mode.name})`, async (t) => {

@@ -3,9 +3,9 @@ import assert from "node:assert/strict";
 import { execFileSync } from "node:child_process";
 import { after, before, test } from "node:test";
 import { assertAccessible } from "./accessibility.mjs";
-import { binary, launchBrowser, startDevServer, visit } from "./harness.mjs";
+import { binary, browser, startDevServer, visit } from "./harness.mjs";
 
-let hoist, browser;
+let hoist;
 
 before(async () => {
   hoist = await startDevServer({ flags: [{ key: "exports", type: "boolean", enabled: true, default: "off" }] });
@@ -13,13 +13,9 @@ before(async () => {
   for (const environment of ["dev", "staging"]) {
     execFileSync(binary, ["apply", "../../examples/shop", "--keep-drift", "-e", environment], { env });
   }
-  browser = await launchBrowser();
 });
 
-after(async () => {
-  await browser?.close();
-  hoist?.stop();
-});
+after(() => hoist?.stop());
 
 test("flag list: Last change follows kills, unkills and rollout steps without a reload", async (t) => {
   const { page } = await visit(t, browser, hoist.url, hoist.admin, "?env=dev&sort=-changed");

@@ -2,7 +2,7 @@
 import assert from "node:assert/strict";
 import { after, before, test } from "node:test";
 import { assertAccessible } from "./accessibility.mjs";
-import { chooseAction, chooseLater, launchBrowser, startDevServer, visit, waitForMerge } from "./harness.mjs";
+import { browser, chooseAction, chooseLater, startDevServer, visit, waitForMerge } from "./harness.mjs";
 import { pasteInto, waitForPolls, typeInto } from "./typing.mjs";
 import { createWriteTest } from "./write-tests.mjs";
 
@@ -42,19 +42,15 @@ const definitions = {
     },
   ],
 };
-let hoist, browser;
+let hoist;
 
 before(async () => {
   hoist = await startDevServer(definitions);
-  browser = await launchBrowser();
 });
 
-after(async () => {
-  await browser?.close();
-  hoist?.stop();
-});
+after(() => hoist?.stop());
 
-const testInEachMode = createWriteTest(definitions, () => browser);
+const testInEachMode = createWriteTest(definitions);
 const open = async (t, address, token = hoist.admin) => (await visit(t, browser, hoist.url, token, `?env=dev&${address}`)).page;
 const button = (scope, name) => scope.getByRole("button", { name, exact: true });
 const field = (page, label) => page.getByLabel(label, { exact: true });

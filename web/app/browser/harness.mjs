@@ -6,11 +6,15 @@ import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { basename, join } from "node:path";
 import { createInterface } from "node:readline";
+import { after } from "node:test";
 import { setTimeout } from "node:timers/promises";
 import { chromium } from "playwright-core";
 import { pasteInto, installPollControl, typeInto } from "./typing.mjs";
 
 export const binary = process.env.HOIST_BINARY ?? "../../bin/hoist";
+
+/** A server of a test is mostly idle. With one thread and fewer garbage collections, it needs less CPU time. */
+const serverEnv = { GOMAXPROCS: "1", GOGC: "400", ...process.env };
 
 const viewport = { width: 1440, height: 900 };
 
@@ -62,6 +66,7 @@ export async function startServer(args) {
   const addresses = ["--http", "--peer", "--gossip"].map((option) => `${option}=127.0.0.1:0`);
   const server = spawn(binary, ["server", ...addresses, "--disk-ballast=0", "--stop-with-stdin", ...args], {
     stdio: ["pipe", "ignore", "pipe"],
+    env: serverEnv,
   });
   const closed = once(server, "close");
   const url = await new Promise((resolve, reject) => {
@@ -108,6 +113,10 @@ export const launchBrowser = ({ lowCpu = true } = {}) =>
     ],
   });
 
+/** The browser that all tests of this process share. Its contexts have one clipboard, so a test that reads it launches its own browser. */
+export const browser = await launchBrowser();
+after(() => browser.close());
+
 /**
  * startDevServer starts `hoist dev` with these definitions and arguments. It returns the URL, an admin token, a server token and API
  * helpers.
@@ -115,7 +124,7 @@ export const launchBrowser = ({ lowCpu = true } = {}) =>
 export async function startDevServer(definitions, args = []) {
   const file = join(makeTempDir(), "flags.json");
   writeFileSync(file, JSON.stringify(definitions));
-  const server = spawn(binary, ["dev", file, "--http", "127.0.0.1:0", "--stop-with-stdin", ...args], { stdio: ["pipe", "pipe", "pipe"] });
+  const server = spawn(binary, ["dev", file, "--http", "127.0.0.1:0", "--stop-with-stdin", ...args], { env: serverEnv });
   /** The one-time sign-in link that the server prints. */
   const link = new Promise((found) => {
     createInterface({ input: server.stderr }).on("line", (line) => {
@@ -178,21 +187,20 @@ export async function newContext(browser, { checklist, ...options } = {}) {
   return context;
 }
 
+/** newPage opens a page in a fresh context. */
+export const newPage = async (browser, options) => (await newContext(browser, { viewport, ...options })).newPage();
+
 /** signIn creates a session for a token through the API, and opens the UI. */
-export async function signIn(browser, url, token, address = "?env=dev", options = {}) {
-  const context = await newContext(browser, { viewport, ...options });
-  const response = await context.request.post(`${url}/ui/session`, { headers: { Authorization: `Bearer ${token}` }, data: {} });
+export async function signIn(page, url, token, address = "?env=dev") {
+  const response = await page.request.post(`${url}/ui/session`, { headers: { Authorization: `Bearer ${token}` }, data: {} });
   assert.ok(response.ok(), `sign-in: ${await response.text()}`);
-  const page = await context.newPage();
   await page.goto(`${url}/ui/${address}`);
   await page.locator("nav.nav").waitFor();
-  return { context, page };
 }
 
 /** signInByForm pastes a token into the sign-in screen, for one test. It fails the test on uncaught page errors. */
 export async function signInByForm(t, browser, url, token, address) {
-  const page = await (await newContext(browser, { viewport })).newPage();
-  closeAfterTest(t, page);
+  const page = await borrowPage(t, browser);
   await page.goto(`${url}/ui/${address}`);
   await pasteInto(page.getByLabel("Token"), token);
   await page.keyboard.press("Enter");
@@ -200,12 +208,33 @@ export async function signInByForm(t, browser, url, token, address) {
   return page;
 }
 
-/** closeAfterTest closes the page's context when the test ends, and then fails the test if the page had uncaught errors. */
-function closeAfterTest(t, page) {
+/** Blank pages of the shared browser, by the options of their context. A used page has warm caches, which a new one must fill. */
+const idlePages = new Map();
+
+/** resetPage removes what a test has left in a page and its context. */
+async function resetPage(page, options) {
+  const context = page.context();
+  await Promise.all(context.pages().map((other) => other !== page && other.close()));
+  await page.evaluate('addEventListener("pagehide", () => [localStorage, sessionStorage].forEach((storage) => storage.clear()))');
+  await page.goto("about:blank"); // before the routes are removed, which would release the requests that they hold
+  await page.unrouteAll({ behavior: "ignoreErrors" });
+  ["pageerror", "console", "request"].forEach((event) => page.removeAllListeners(event));
+  await Promise.all([context.clearCookies(), page.setViewportSize(options.viewport ?? viewport), page.mouse.move(-1, -1)]);
+}
+
+/**
+ * borrowPage returns a blank page for one test, and fails the test if the page had uncaught errors. The options are those of newContext.
+ * A test that changes more than resetPage undoes, such as the clock, must set reuse: false.
+ */
+async function borrowPage(t, owner, { reuse = owner === browser, ...options } = {}) {
+  const key = JSON.stringify(options);
+  const idle = idlePages.get(key) ?? idlePages.set(key, []).get(key);
+  const page = (reuse && idle.pop()) || (await newPage(owner, options));
   const errors = [];
   page.on("pageerror", (e) => errors.push(e.message));
-  t.after(() => page.context().close());
+  t.after(() => (reuse ? resetPage(page, options).then(() => idle.push(page)) : page.context().close()));
   t.after(() => assert.deepEqual(errors, []));
+  return page;
 }
 
 /** chooseAction clicks an action in the menu of a review or a flag. */
@@ -251,8 +280,8 @@ export async function addSegmentKeys(page, keys, list = "Included keys") {
 
 /** visit signs in for one test, and fails the test on uncaught page errors. Its helpers count the steps of a task. */
 export async function visit(t, browser, url, token, address, options) {
-  const { page } = await signIn(browser, url, token, address, options);
-  closeAfterTest(t, page);
+  const page = await borrowPage(t, browser, options);
+  await signIn(page, url, token, address);
   let steps = 0;
   return {
     page,

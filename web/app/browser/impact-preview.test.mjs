@@ -3,7 +3,7 @@ import assert from "node:assert/strict";
 import { execFileSync } from "node:child_process";
 import { after, before, test } from "node:test";
 import { assertAccessible } from "./accessibility.mjs";
-import { addKeyRule, binary, chooseLater, eventually, launchBrowser, startDevServer, visit } from "./harness.mjs";
+import { addKeyRule, binary, browser, chooseLater, eventually, startDevServer, visit } from "./harness.mjs";
 import { modes } from "./write-modes.mjs";
 import { typeInto } from "./typing.mjs";
 
@@ -11,19 +11,15 @@ const variants = [
   { key: "on", value: true },
   { key: "off", value: false },
 ];
-let hoist, browser;
+let hoist;
 
 before(async () => {
   hoist = await startDevServer({
     flags: [{ key: "checkout", type: "boolean", enabled: true, variants, off: "off", default: { variant: "off" } }],
   });
-  browser = await launchBrowser();
 });
 
-after(async () => {
-  await browser?.close();
-  hoist?.stop();
-});
+after(() => hoist?.stop());
 
 test("preview: shows the affected users before a save", async (t) => {
   const { page } = await visit(t, browser, hoist.url, hoist.admin, "?env=dev&flag=checkout");

@@ -1,7 +1,5 @@
 // Imported flags are shown as sentences, and an edit changes only the edited fields.
 import assert from "node:assert/strict";
-import { after, before } from "node:test";
-import { launchBrowser } from "./harness.mjs";
 import { typeInto } from "./typing.mjs";
 import { createWriteTest } from "./write-tests.mjs";
 
@@ -36,12 +34,8 @@ const flag = {
   rules: [{ id: "some", if: conditions(["DE"]), then }],
   default: { variant: "off" },
 };
-let browser;
 
-before(async () => (browser = await launchBrowser()));
-after(() => browser?.close());
-
-const testInEachMode = createWriteTest({ flags: [flag] }, () => browser);
+const testInEachMode = createWriteTest({ flags: [flag] });
 
 testInEachMode(
   "imported flag: clause groups, clause options and fall-through weights survive an edit",

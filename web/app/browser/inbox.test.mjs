@@ -3,7 +3,7 @@ import assert from "node:assert/strict";
 import { createServer } from "node:http";
 import { after, before, test } from "node:test";
 import { assertAccessible } from "./accessibility.mjs";
-import { chooseAction, eventually, launchBrowser, listen, startDevServer, visit } from "./harness.mjs";
+import { browser, chooseAction, eventually, listen, startDevServer, visit } from "./harness.mjs";
 import { pasteInto, typeInto } from "./typing.mjs";
 
 const variants = [
@@ -14,7 +14,7 @@ const flag = (key, more) => ({ key, type: "boolean", enabled: true, variants, of
 const forCustomers = { rules: [{ id: "big", if: [{ operator: "segment", values: ["big"] }], then: { variant: "on" } }] };
 const phone = { viewport: { width: 375, height: 667 } };
 const startAt = "2040-01-05T09:00:00Z";
-let hoist, browser, ann, bob;
+let hoist, ann, bob;
 
 const createToken = async (owner, role) => (await hoist.call("TokenService/Create", { kind: "adm", role, owner })).secret;
 const setPolicy = (environment, policy) => hoist.call("EnvironmentService/SetPolicy", { environment, policy, fields: Object.keys(policy) });
@@ -36,13 +36,9 @@ before(async () => {
   });
   [ann, bob] = [await createToken("ann", "editor"), await createToken("bob", "approver")];
   await setPolicy("staging", { requiredApprovals: 1 });
-  browser = await launchBrowser();
 });
 
-after(async () => {
-  await browser?.close();
-  hoist?.stop();
-});
+after(() => hoist?.stop());
 
 test("inbox: a new segment is returned, edited and applied", async (t) => {
   const id = await propose("SegmentService/Put", { segment: { key: "vip", name: "VIP", include: ["a"] } }, "New segment vip");

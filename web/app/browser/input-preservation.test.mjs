@@ -2,7 +2,7 @@
 import assert from "node:assert/strict";
 import { readdirSync, readFileSync } from "node:fs";
 import { after, before, test } from "node:test";
-import { addKeyRule, addMetric, addSegmentKeys, launchBrowser, startDevServer, visit, waitForMerge } from "./harness.mjs";
+import { addKeyRule, addMetric, addSegmentKeys, browser, startDevServer, visit, waitForMerge } from "./harness.mjs";
 import { pasteInto, waitForPolls, typeInto } from "./typing.mjs";
 import { createWriteTest } from "./write-tests.mjs";
 
@@ -38,7 +38,7 @@ const definitions = {
     { key: "footer", kind: "config", type: "string", value: "one\r\ntwo" },
   ],
 };
-let hoist, browser;
+let hoist;
 
 before(async () => {
   hoist = await startDevServer(definitions);
@@ -58,15 +58,11 @@ before(async () => {
     analysis: { background: { startingStep: 1, metrics } },
   };
   await hoist.call("RolloutService/Start", { environment: "dev", plan: JSON.stringify(plan) });
-  browser = await launchBrowser();
 });
 
-after(async () => {
-  await browser?.close();
-  hoist?.stop();
-});
+after(() => hoist?.stop());
 
-const testInEachMode = createWriteTest(definitions, () => browser);
+const testInEachMode = createWriteTest(definitions);
 const open = async (t, address, options) => (await visit(t, browser, hoist.url, hoist.admin, `?env=dev&${address}`, options)).page;
 const button = (page, name) => page.getByRole("button", { name, exact: true });
 const storedFlag = async (key) => (await hoist.call("FlagService/Get", { environment: "dev", key })).state.flag;

@@ -2,7 +2,7 @@
 import assert from "node:assert/strict";
 import { after, before, test } from "node:test";
 import { assertAccessible } from "./accessibility.mjs";
-import { eventually, launchBrowser, startDevServer, visit } from "./harness.mjs";
+import { browser, eventually, startDevServer, visit } from "./harness.mjs";
 import { typeInto } from "./typing.mjs";
 
 const boolean = {
@@ -26,7 +26,7 @@ const countryRule = (country) => ({
   if: [{ attribute: "country", operator: "in", values: [country, "LU"] }],
   then: { variant: "winter" },
 });
-let hoist, browser;
+let hoist;
 
 before(async () => {
   hoist = await startDevServer({
@@ -51,13 +51,9 @@ before(async () => {
     ],
   });
   await hoist.evaluateVariant("mistyped", { seats: 5 });
-  browser = await launchBrowser();
 });
 
-after(async () => {
-  await browser?.close();
-  hoist?.stop();
-});
+after(() => hoist?.stop());
 
 const open = async (t, address) => (await visit(t, browser, hoist.url, hoist.admin, `?env=dev&${address}`)).page;
 const navigateTo = (page, address) =>

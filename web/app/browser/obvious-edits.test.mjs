@@ -2,7 +2,7 @@
 import assert from "node:assert/strict";
 import { after, before, test } from "node:test";
 import { assertAccessible } from "./accessibility.mjs";
-import { addKeyRule, chooseLater, launchBrowser, startDevServer, visit } from "./harness.mjs";
+import { addKeyRule, browser, chooseLater, startDevServer, visit } from "./harness.mjs";
 import { typeInto, waitForPolls } from "./typing.mjs";
 
 const pro = { id: "pro", if: [{ attribute: "plan", operator: "in", values: ["pro"] }], then: { variant: "on" } };
@@ -19,14 +19,11 @@ const definitions = {
   ],
 };
 
-let hoist, browser;
+let hoist;
 before(async () => {
-  [hoist, browser] = await Promise.all([startDevServer(definitions), launchBrowser()]);
+  hoist = await startDevServer(definitions);
 });
-after(async () => {
-  await browser?.close();
-  hoist?.stop();
-});
+after(() => hoist?.stop());
 
 const button = (scope, name) => scope.getByRole("button", { name, exact: true });
 const open = async (t, address) => (await visit(t, browser, hoist.url, hoist.admin, `?env=dev&${address}`, { timezoneId: "UTC" })).page;

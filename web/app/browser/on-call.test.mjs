@@ -3,7 +3,7 @@ import assert from "node:assert/strict";
 import { after, before, test } from "node:test";
 import { OFREPProvider } from "@openfeature/ofrep-provider";
 import { OpenFeature } from "@openfeature/server-sdk";
-import { chooseAction, launchBrowser, startDevServer, visit } from "./harness.mjs";
+import { browser, chooseAction, startDevServer, visit } from "./harness.mjs";
 import { typeInto } from "./typing.mjs";
 import { createWriteTest } from "./write-tests.mjs";
 
@@ -34,19 +34,15 @@ const definitions = {
     flag("delivery", rulesForCountries(["DE", "AT", "NL", "BE", "FR", "IT"])),
   ],
 };
-let hoist, browser;
+let hoist;
 
 before(async () => {
   hoist = await startDevServer(definitions);
-  browser = await launchBrowser();
 });
 
-after(async () => {
-  await browser?.close();
-  hoist?.stop();
-});
+after(() => hoist?.stop());
 
-const testInEachMode = createWriteTest(definitions, () => browser);
+const testInEachMode = createWriteTest(definitions);
 const open = (t, address, options) => visit(t, browser, hoist.url, options?.token ?? hoist.admin, address, options);
 const createToken = async (owner, role, more) => (await hoist.call("TokenService/Create", { kind: "adm", role, owner, ...more })).secret;
 const row = (page, key) => page.getByRole("row", { name: key }).last();

@@ -2,7 +2,7 @@
 import assert from "node:assert/strict";
 import { after, before, test } from "node:test";
 import { assertAccessible } from "./accessibility.mjs";
-import { addKeyRule, chooseAction, chooseLater, eventually, launchBrowser, startDevServer, visit } from "./harness.mjs";
+import { addKeyRule, browser, chooseAction, chooseLater, eventually, startDevServer, visit } from "./harness.mjs";
 import { typeInto, waitForPolls } from "./typing.mjs";
 import { modes } from "./write-modes.mjs";
 import { createWriteTest } from "./write-tests.mjs";
@@ -29,16 +29,13 @@ const definitions = {
   segments: [{ key: "customers", include: ["globex"] }],
 };
 
-let hoist, browser;
+let hoist;
 before(async () => {
-  [hoist, browser] = await Promise.all([startDevServer(definitions), launchBrowser()]);
+  hoist = await startDevServer(definitions);
 });
-after(async () => {
-  await browser.close();
-  hoist.stop();
-});
+after(() => hoist.stop());
 
-const testInEachMode = createWriteTest(definitions, () => browser);
+const testInEachMode = createWriteTest(definitions);
 const button = (scope, name) => scope.getByRole("button", { name, exact: true });
 const timeline = (page) => page.getByRole("region", { name: "Timeline" });
 const berlin = { timezoneId: "Europe/Berlin" };

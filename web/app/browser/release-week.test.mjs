@@ -3,7 +3,7 @@ import assert from "node:assert/strict";
 import { createServer } from "node:http";
 import { after, before, test } from "node:test";
 import { assertAccessible } from "./accessibility.mjs";
-import { addSegmentKeys, chooseLater, eventually, launchBrowser, listen, startDevServer, visit, waitForMerge } from "./harness.mjs";
+import { addSegmentKeys, browser, chooseLater, eventually, listen, startDevServer, visit, waitForMerge } from "./harness.mjs";
 import { pasteInto, typeInto } from "./typing.mjs";
 
 const [dev, staging] = [{ environment: "dev" }, { environment: "staging" }];
@@ -20,7 +20,7 @@ const limits = {
   schema: { properties: { upload: { properties: { sizes: { items: { maximum: 100 } } } } } },
 };
 const button = (scope, name) => scope.getByRole("button", { name, exact: true });
-let hoist, browser, source, url, editor;
+let hoist, source, url, editor;
 /** The next results of the new variant's cohort. Afterwards it is healthy. */
 let candidateRates = [];
 
@@ -46,11 +46,9 @@ before(async () => {
     segments: [{ key: "trial", include: ["globex", "initech"] }],
   });
   editor = (await hoist.call("TokenService/Create", { kind: "adm", role: "editor", owner: "ed" })).secret;
-  browser = await launchBrowser();
 });
 
-after(async () => {
-  await browser?.close();
+after(() => {
   hoist?.stop();
   source?.close();
 });

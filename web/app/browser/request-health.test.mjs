@@ -3,7 +3,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { Client } from "../../../sdk/node/dist/src/index.js";
 import { assertAccessible } from "./accessibility.mjs";
-import { eventually, launchBrowser, startDevServer, visit } from "./harness.mjs";
+import { browser, eventually, launchBrowser, startDevServer, visit } from "./harness.mjs";
 import { typeInto } from "./typing.mjs";
 
 test("request health: the form preselects the check where it works, and the rollout shows both rates", async (t) => {
@@ -24,8 +24,6 @@ test("request health: the form preselects the check where it works, and the roll
   await flags.flush();
   await eventually("the usage", async () => (await read("UsageService/Get", { key: "checkout" })).flag?.applications);
 
-  const browser = await launchBrowser();
-  t.after(() => browser.close());
   const { page } = await visit(t, browser, hoist.url, hoist.admin, "?env=dev&start=checkout");
   const check = page.getByLabel("Watch Request health");
   await page.getByText(/Applications: .*shop/).waitFor();
@@ -123,10 +121,10 @@ test("request health: the table replaces the chart where another symptom than fa
     await call("SyncService/ReportUse", { requests }, hoist.backend);
   }
 
-  const browser = await launchBrowser();
-  t.after(() => browser.close());
   const options = { viewport: { width: 375, height: 800 }, permissions: ["clipboard-read", "clipboard-write"] };
-  const { page } = await visit(t, browser, hoist.url, hoist.admin, "?env=dev", options);
+  const ownBrowser = await launchBrowser(); // for its clipboard
+  t.after(() => ownBrowser.close());
+  const { page } = await visit(t, ownBrowser, hoist.url, hoist.admin, "?env=dev", options);
   const card = page.getByRole("region", { name: "requests", exact: true });
   for (const [flag, [, name]] of Object.entries(symptoms)) {
     await page.goto(`${hoist.url}/ui/?env=dev&rollout=${ids[flag]}`);

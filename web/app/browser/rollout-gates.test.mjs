@@ -1,7 +1,7 @@
 // The gates of a rollout on its screen.
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { launchBrowser, startDevServer, visit } from "./harness.mjs";
+import { browser, startDevServer, visit } from "./harness.mjs";
 
 test("gates: all are listed, and an approval opens only its own gate", async (t) => {
   const flag = {
@@ -35,8 +35,6 @@ test("gates: all are listed, and an approval opens only its own gate", async (t)
   };
   const { rollout } = await hoist.call("RolloutService/Start", { environment: "dev", plan: JSON.stringify(plan) });
   const { secret } = await hoist.call("TokenService/Create", { kind: "adm", role: "approver", owner: "bob", name: "bob" });
-  const browser = await launchBrowser();
-  t.after(() => browser.close());
   const { page } = await visit(t, browser, hoist.url, secret, `?env=dev&rollout=${rollout.id}`);
   const listed = page.getByRole("region", { name: "Gates" }).getByRole("listitem");
   await listed.getByText("sign-off is closed").waitFor();

@@ -2,11 +2,11 @@
 import assert from "node:assert/strict";
 import { after, before, test } from "node:test";
 import { assertAccessible } from "./accessibility.mjs";
-import { launchBrowser, startDevServer, visit } from "./harness.mjs";
+import { browser, startDevServer, visit } from "./harness.mjs";
 
 const excluded = { id: "excluded", if: [{ attribute: "company", operator: "in", values: ["acme"] }], then: "off" };
 const boolean = { type: "boolean", enabled: true, rules: [excluded] };
-let hoist, browser;
+let hoist;
 
 before(async () => {
   const colours = { type: "string", variants: { off: "grey", red: "red", blue: "blue" }, off: "off" };
@@ -18,13 +18,9 @@ before(async () => {
       { ...boolean, ...colours, key: "colour", default: { split: { off: "50%", red: "25%", blue: "25%" } } },
     ],
   });
-  browser = await launchBrowser();
 });
 
-after(async () => {
-  await browser?.close();
-  hoist?.stop();
-});
+after(() => hoist?.stop());
 
 const open = async (t, address) => (await visit(t, browser, hoist.url, hoist.admin, `?${address}`)).page;
 const button = (scope, name) => scope.getByRole("button", { name, exact: true });

@@ -5,7 +5,7 @@ import { createServer } from "node:http";
 import { join } from "node:path";
 import { after, before, test } from "node:test";
 import { assertAccessible } from "./accessibility.mjs";
-import { addMetric, launchBrowser, makeTempDir, startDevServer, visit } from "./harness.mjs";
+import { addMetric, browser, makeTempDir, startDevServer, visit } from "./harness.mjs";
 import { pasteInto, typeInto } from "./typing.mjs";
 import { createWriteTest } from "./write-tests.mjs";
 
@@ -25,7 +25,7 @@ const results = new Map([
   ['ok{v="off"}', 0.995],
   ["errors", 0.001],
 ]);
-let hoist, browser, prometheus;
+let hoist, prometheus;
 
 before(async () => {
   prometheus = createServer(async (request, response) => {
@@ -42,11 +42,9 @@ before(async () => {
     { key: "timeout", kind: "config", type: "number", value: 10 },
   ];
   hoist = await startDevServer({ flags, segments: [{ key: "staff", include: ["ann"] }] }, ["--metrics-file", sources]);
-  browser = await launchBrowser();
 });
 
-after(async () => {
-  await browser?.close();
+after(() => {
   hoist?.stop();
   prometheus?.close();
 });
@@ -459,7 +457,7 @@ test("rollout screen: approve, pause, abort and kill at 375 px", async (t) => {
   assert.equal((await hoist.call("FlagService/Get", { ...dev, key: "urgent" })).state.killed, true);
 });
 
-const testInEachMode = createWriteTest({ flags: [{ ...boolean, key: "checkout" }] }, () => browser);
+const testInEachMode = createWriteTest({ flags: [{ ...boolean, key: "checkout" }] });
 
 testInEachMode("templates and rollout actions: each write takes effect", async (_, { hoist, mode, open, waitUntilApplied }) => {
   await hoist.call("ExperimentService/PutMetric", {

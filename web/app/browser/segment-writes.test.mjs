@@ -1,8 +1,8 @@
 // Every write of a segment: directly, in a protected environment, and under team approval.
 import assert from "node:assert/strict";
-import { after, before, test } from "node:test";
+import { test } from "node:test";
 import { assertAccessible } from "./accessibility.mjs";
-import { addSegmentKeys, launchBrowser, startDevServer, visit } from "./harness.mjs";
+import { addSegmentKeys, browser, startDevServer, visit } from "./harness.mjs";
 import { modes, teamApproval } from "./write-modes.mjs";
 import { waitForPolls, typeInto } from "./typing.mjs";
 
@@ -18,10 +18,6 @@ const definitions = {
     { key: "large", owner: "payments", include: Array.from({ length: 5010 }, (_, i) => `k${i}`) },
   ],
 };
-let browser;
-
-before(async () => (browser = await launchBrowser()));
-after(() => browser?.close());
 
 const button = (scope, name) => scope.getByRole("button", { name, exact: true });
 

@@ -3,7 +3,7 @@ import assert from "node:assert/strict";
 import { execFileSync } from "node:child_process";
 import { after, before, test } from "node:test";
 import { assertAccessible } from "./accessibility.mjs";
-import { launchBrowser, startDevServer, visit, waitForMerge } from "./harness.mjs";
+import { browser, startDevServer, visit, waitForMerge } from "./harness.mjs";
 import { waitForPolls, typeInto } from "./typing.mjs";
 import { createWriteTest } from "./write-tests.mjs";
 
@@ -34,19 +34,15 @@ const definitions = {
     }),
   ],
 };
-let hoist, browser;
+let hoist;
 
 before(async () => {
   hoist = await startDevServer(definitions);
-  browser = await launchBrowser();
 });
 
-after(async () => {
-  await browser?.close();
-  hoist?.stop();
-});
+after(() => hoist?.stop());
 
-const testInEachMode = createWriteTest(definitions, () => browser);
+const testInEachMode = createWriteTest(definitions);
 const open = async (t, address) => (await visit(t, browser, hoist.url, hoist.admin, address)).page;
 
 const button = (scope, name) => scope.getByRole("button", { name, exact: true });

@@ -1,7 +1,7 @@
 // Screens that decide on the codes, objects and records of the server's warnings, blockers, errors and changed items.
 import assert from "node:assert/strict";
 import { after, before, test } from "node:test";
-import { eventually, launchBrowser, startDevServer, visit } from "./harness.mjs";
+import { browser, eventually, startDevServer, visit } from "./harness.mjs";
 
 const variants = [
   { key: "on", value: true },
@@ -11,7 +11,7 @@ const booleanFlag = (key, more) => ({ key, type: "boolean", enabled: true, varia
 const rolloutPlan = (flag, more) =>
   JSON.stringify({ name: flag, flag, target: { variant: "on" }, steps: [{ setWeight: 40 }, { hold: "1h" }], analysis: "none", ...more });
 
-let hoist, browser;
+let hoist;
 
 const open = async (t, address) => (await visit(t, browser, hoist.url, hoist.admin, `?${address}`)).page;
 const button = (scope, name) => scope.getByRole("button", { name, exact: true });
@@ -23,13 +23,9 @@ const setPromotionSource = (environment, source) =>
 
 before(async () => {
   hoist = await startDevServer({ flags: ["planned", "killed", "replaced", "blocked"].map((key) => booleanFlag(key)) });
-  browser = await launchBrowser();
 });
 
-after(async () => {
-  hoist?.stop();
-  await browser?.close();
-});
+after(() => hoist?.stop());
 
 test("review: rewords the lines of a rollout plan", async (t) => {
   const metric = {

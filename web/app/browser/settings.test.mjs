@@ -6,7 +6,7 @@ import { createServer } from "node:http";
 import { text } from "node:stream/consumers";
 import { after, before, test } from "node:test";
 import { assertAccessible } from "./accessibility.mjs";
-import { launchBrowser, startDevServer, signIn } from "./harness.mjs";
+import { browser, newPage, signIn, startDevServer } from "./harness.mjs";
 import { pasteInto, typeInto } from "./typing.mjs";
 
 const boolean = {
@@ -22,7 +22,7 @@ const boolean = {
 const dev = { environment: "dev" };
 const received = [];
 const pageErrors = [];
-let hoist, browser, page, dialog, receiver, receiverUrl;
+let hoist, page, dialog, receiver, receiverUrl;
 
 before(async () => {
   hoist = await startDevServer({
@@ -38,14 +38,14 @@ before(async () => {
   });
   await once(receiver.listen(0, "127.0.0.1"), "listening");
   receiverUrl = `http://127.0.0.1:${receiver.address().port}`;
-  browser = await launchBrowser();
-  ({ page } = await signIn(browser, hoist.url, hoist.admin));
+  page = await newPage(browser);
+  await signIn(page, hoist.url, hoist.admin);
   page.on("pageerror", (e) => pageErrors.push(e.message));
   dialog = page.getByRole("dialog");
 });
 
 after(async () => {
-  await browser?.close();
+  await page?.context().close();
   hoist?.stop();
   receiver?.close();
   assert.deepEqual(pageErrors, []);

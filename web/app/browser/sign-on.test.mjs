@@ -7,10 +7,10 @@ import { connect, createServer } from "node:net";
 import { join } from "node:path";
 import { pipeline } from "node:stream";
 import { after, before, test } from "node:test";
-import { binary, eventually, launchBrowser, listen, makeTempDir, newContext, startServer } from "./harness.mjs";
+import { binary, browser, eventually, listen, makeTempDir, newContext, startServer } from "./harness.mjs";
 import { startIssuer } from "./oidc-issuers.mjs";
 
-let issuer, server, browser, url;
+let issuer, server, url;
 
 // The issuer and hoist must both know hoist's URL before they start, so the URL is that of a relay.
 const relay = createServer((client) => pipeline(client, connect(new URL(server.url).port, "127.0.0.1"), client, () => {}));
@@ -34,11 +34,9 @@ roles:
   );
   server = await startServer(["--bootstrap-expect", "1", "--data-dir", join(folder, "data"), "--oidc-file", join(folder, "oidc.yaml")]);
   await eventually("a ready server", async () => (await fetch(`${url}/readyz`)).ok);
-  browser = await launchBrowser();
 });
 
 after(async () => {
-  await browser?.close();
   relay.close();
   await server?.stop();
   issuer?.stop();

@@ -2,7 +2,7 @@
 import assert from "node:assert/strict";
 import { after, before, test } from "node:test";
 import { assertAccessible } from "./accessibility.mjs";
-import { addKeyRule, launchBrowser, startDevServer, visit } from "./harness.mjs";
+import { addKeyRule, browser, startDevServer, visit } from "./harness.mjs";
 import { typeInto, waitForPolls } from "./typing.mjs";
 
 const variants = [
@@ -23,7 +23,7 @@ const onePageCheckout = flag("one-page-checkout", {
     { id: "staff", description: "Employees see it first", if: [{ operator: "segment", values: ["staff"] }], then: { variant: "on" } },
   ],
 });
-let hoist, browser;
+let hoist;
 
 before(async () => {
   hoist = await startDevServer({
@@ -37,13 +37,9 @@ before(async () => {
       ...["released", "failed", "mistaken", "dated"].map((key) => flag(key)),
     ],
   });
-  browser = await launchBrowser();
 });
 
-after(async () => {
-  await browser?.close();
-  hoist?.stop();
-});
+after(() => hoist?.stop());
 
 const open = async (t, address, options) => (await visit(t, browser, hoist.url, hoist.admin, `?env=dev&${address}`, options)).page;
 const button = (scope, name) => scope.getByRole("button", { name, exact: true });
@@ -128,7 +124,7 @@ test("rule switch: disables a rule and enables it again, but not one that a sche
 });
 
 test("schedule: a partly typed start survives the next minute", async (t) => {
-  const page = await open(t, "flag=dated");
+  const page = await open(t, "flag=dated", { reuse: false });
   await page.getByRole("switch", { name: "Targeting" }).click();
   await page.getByRole("radio", { name: "Later" }).check();
   const start = page.getByLabel("Start time");

@@ -1,7 +1,7 @@
 // User text is rendered as text on every screen, including markup, quotes, right-to-left marks and maximum lengths.
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { launchBrowser, startDevServer, visit } from "./harness.mjs";
+import { browser, startDevServer, visit } from "./harness.mjs";
 
 const markupText = (length, marks = "") => `<img src=x onerror=alert(1)>"'${marks}שלום`.padEnd(length, "W");
 
@@ -56,8 +56,7 @@ test("user text: never becomes markup, widens a screen or loads a resource", asy
   );
   await hoist.call("RolloutService/Freeze", { ...dev, reason: markupText(400) }, secret);
 
-  const browser = await launchBrowser();
-  const { page } = await visit(t, browser, hoist.url, hoist.admin, "?env=dev").finally(() => t.after(() => browser.close()));
+  const { page } = await visit(t, browser, hoist.url, hoist.admin, "?env=dev");
   const wrong = [];
   page.on("request", (r) => r.url().startsWith(hoist.url) || wrong.push(`loads ${r.url()}`));
   page.on("console", (m) => /Content Security Policy|Trusted/.test(m.text()) && wrong.push(m.text()));

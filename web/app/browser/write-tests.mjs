@@ -1,6 +1,6 @@
 // Runs a test of a write once for each mode, each time on a new server.
 import { test } from "node:test";
-import { startDevServer, visit } from "./harness.mjs";
+import { browser, startDevServer, visit } from "./harness.mjs";
 import { modes } from "./write-modes.mjs";
 import { waitForPolls } from "./typing.mjs";
 
@@ -10,7 +10,7 @@ const environment = "dev";
  * createModeHelpers returns what a test needs to behave alike in every mode. The policy applies from the first visit, so write fixtures
  * before.
  */
-function createModeHelpers(t, browser, hoist, mode) {
+function createModeHelpers(t, hoist, mode) {
   let token;
   /**
    * visitAsAuthor signs in as ann. By default she is an operator, so a write that skipped the approval could pass as an emergency change.
@@ -52,12 +52,12 @@ function createModeHelpers(t, browser, hoist, mode) {
 }
 
 /** createWriteTest returns a function like test. start returns a new server, unless it is the definitions for one. */
-export const createWriteTest = (start, getBrowser) => (name, run) => {
+export const createWriteTest = (start) => (name, run) => {
   for (const mode of modes) {
     test(`${name} (${mode.name})`, async (t) => {
       const hoist = await (typeof start === "function" ? start() : startDevServer(start));
       t.after(hoist.stop);
-      await run(t, createModeHelpers(t, getBrowser(), hoist, mode));
+      await run(t, createModeHelpers(t, hoist, mode));
     });
   }
 };

@@ -5,6 +5,7 @@ import (
 	"io"
 	"net/http"
 	"net/http/httptest"
+	"regexp"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -47,7 +48,9 @@ func TestHandler_ServesCompressedWithinSizeBudget(t *testing.T) {
 		web.Handler().ServeHTTP(w, r)
 		return w
 	}
-	for path, budget := range map[string]int{"/ui/app.js": 120_000, "/ui/style.css": 20_000} {
+	firstScreen := regexp.MustCompile(`^import"\./(chunk-\w+\.js)";\n$`).FindStringSubmatch(request("/ui/app.js", "").Body.String())
+	require.NotNil(t, firstScreen, "app.js only imports the script of the first screen")
+	for path, budget := range map[string]int{"/ui/" + firstScreen[1]: 120_000, "/ui/style.css": 20_000} {
 		packed, plain := request(path, "deflate, gzip;q=0.5, br"), request(path, "br, gzip;q=0")
 		require.Equal(t, "gzip", packed.Header().Get("Content-Encoding"), path)
 		require.Empty(t, plain.Header().Get("Content-Encoding"), path)

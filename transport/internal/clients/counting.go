@@ -154,7 +154,8 @@ func (e *Environment) recordTokenUse(s *hoistv1.ClientStatus, heard, started tim
 	if heard.After(times.heard) {
 		times.heard = heard
 	}
-	if started.After(times.started) && (s.GetCountsRequests() || s.GetClosing()) {
+	isOwnExit := s.GetClosing() && s.GetEpoch() != "" // a parent that reports its child's exit knows only the session
+	if started.After(times.started) && (s.GetCountsRequests() || isOwnExit) {
 		times.started = started
 	}
 	uses[tokenUseOf(s)] = times

@@ -2,6 +2,8 @@ package clients
 
 import (
 	"testing"
+	"testing/synctest"
+	"time"
 
 	"github.com/stretchr/testify/require"
 
@@ -24,10 +26,8 @@ func TestCountingApplications_TrustsTokenNameOnlyIfItIsUnique(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			grant := model.Grant{Kind: model.TokenServer, Name: "app"}
 			c.namesake.ID, c.namesake.Grant = "second", grant
-			tokens := func(string) []*fsm.Token { return []*fsm.Token{{ID: "first", Grant: grant}, &c.namesake} }
 			registry := new(Registry)
-			d := NewDirectory(registry, &peers.Local{}, nil, existingEnvironments{}, tokens, nil,
-				func(model.Scope, *fsm.Token, string) bool { return false })
+			d := newDirectoryWithTokens(registry, &fsm.Token{ID: "first", Grant: grant}, &c.namesake)
 			require.NoError(t, registry.Environment(model.Scope{}).Report(Caller{}, &hoistv1.ReportUseRequest{
 				Downstream: []*hoistv1.ClientStatus{
 					{Client: &hoistv1.ClientInfo{Session: "a", Application: "server"}, TokenName: "app", CountsRequests: true},
@@ -39,6 +39,26 @@ func TestCountingApplications_TrustsTokenNameOnlyIfItIsUnique(t *testing.T) {
 	}
 }
 
+// The Python SDK reports the exit of a forked child from the parent, in a status that has only the child's session.
+func TestCountingApplications_IgnoresExitsThatAParentReports(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		token := &fsm.Token{ID: "id", Grant: model.Grant{Kind: model.TokenServer, Name: "jobs"}}
+		registry := new(Registry)
+		d := newDirectoryWithTokens(registry, token)
+		report := func(session string, s *hoistv1.ClientStatus) Coverage {
+			time.Sleep(time.Second)
+			s.Client = &hoistv1.ClientInfo{Session: session, Application: "worker"}
+			require.NoError(t, registry.Environment(model.Scope{}).Report(Caller{Token: token}, &hoistv1.ReportUseRequest{Status: s}))
+			return d.CountingApplications(t.Context(), model.Scope{}, "checkout")["worker"]
+		}
+		report("parent", &hoistv1.ClientStatus{Sequence: 1, Epoch: "epoch"})
+		report("child", &hoistv1.ClientStatus{Sequence: 1, Epoch: "epoch", CountsRequests: true})
+		require.Equal(t, Coverage{Counted: []string{"jobs"}}, report("child", &hoistv1.ClientStatus{Sequence: 2, Closing: true}))
+		ownExit := &hoistv1.ClientStatus{Sequence: 1, Epoch: "epoch", Closing: true}
+		require.Equal(t, Coverage{Uncounted: []string{"jobs"}}, report("without the wrapper", ownExit))
+	})
+}
+
 func TestIsDismissed_IgnoresNamesakesIfTheStatusHasTheID(t *testing.T) {
 	grant := model.Grant{Kind: model.TokenEdge, Name: "edge"}
 	d := &Directory{tokens: func(string) []*fsm.Token {
@@ -48,6 +68,12 @@ func TestIsDismissed_IgnoresNamesakesIfTheStatusHasTheID(t *testing.T) {
 		status := &hoistv1.ClientStatus{TokenId: id, TokenName: "edge", EdgeToken: true}
 		require.Equal(t, want, isDismissed(status, d.indexTokens(model.Scope{})), "ID %q", id)
 	}
+}
+
+// newDirectoryWithTokens returns the directory of a single server, whose tokens can read every flag.
+func newDirectoryWithTokens(registry *Registry, tokens ...*fsm.Token) *Directory {
+	return NewDirectory(registry, &peers.Local{}, nil, existingEnvironments{}, func(string) []*fsm.Token { return tokens }, nil,
+		func(model.Scope, *fsm.Token, string) bool { return false })
 }
 
 type existingEnvironments struct{}

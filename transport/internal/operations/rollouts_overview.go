@@ -172,7 +172,7 @@ func (rollouts Rollouts) uncheckedWarnings(ctx context.Context, scope model.Scop
 	if len(t.other)+len(t.ambiguous)+len(t.possible) == 0 {
 		return nil
 	}
-	warning := problem.New(problem.PartialData, "the request check misses applications: %s", t.describe(requestCheckOf(r.Plan())))
+	warning := problem.New(problem.PartialData, "not all applications are checked: %s", t.describe(requestCheckOf(r.Plan())))
 	return problem.List{warning.About(model.ObjectRollout, r.ID)}
 }
 

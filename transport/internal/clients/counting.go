@@ -5,37 +5,11 @@ import (
 	"maps"
 	"math"
 	"slices"
-	"strconv"
 	"time"
 
 	"github.com/hoistflags/hoist/fsm/model"
 	hoistv1 "github.com/hoistflags/hoist/transport/api/hoist/v1"
 )
-
-// An application is remembered while it has no process, because a worker may fork for each job, or run only now and then.
-const (
-	tokenUseRetention = 24 * time.Hour
-	maxTokenUses      = 1000 // in one tokenUses
-)
-
-// tokenUse is an application with one of its tokens. Unrelated services can share a default name, such as "gunicorn".
-type tokenUse struct {
-	application string
-	token       tokenRef
-}
-
-func tokenUseOf(s *hoistv1.ClientStatus) tokenUse {
-	return tokenUse{applicationOf(s), tokenRefOf(s)}
-}
-
-// isServerSideApplication reports whether a client is neither a browser or mobile application nor an edge.
-func isServerSideApplication(s *hoistv1.ClientStatus) bool {
-	return !s.GetClientToken() && !s.GetEdgeToken()
-}
-
-// tokenUses holds when a process of each use was last heard from, and when its newest process started. A process that does not count
-// requests yet may still do so, so its start is recorded only when it exits.
-type tokenUses map[tokenUse]struct{ heard, started time.Time }
 
 // Coverage has the sorted names of an application's tokens that can read a flag, by whether any of their processes counts requests. A
 // name is empty for processes that connect without authentication, or that only an older server remembers.
@@ -44,13 +18,15 @@ type Coverage struct {
 	Ambiguous          []string // a process counts, but an older server or edge does not report which token of this name it has
 }
 
-// CountingApplications returns the applications that have counted requests within a day, with their coverage of a flag. It waits at most
-// 4 s.
-func (d *Directory) CountingApplications(ctx context.Context, scope model.Scope, flag string) map[string]Coverage {
+// CountingApplications returns the applications that have counted requests within a day, with their coverage of a flag. The boolean
+// result is false if MaxTokenUses was exceeded in that time, so that a coverage may lack tokens. It waits at most 4 s.
+func (d *Directory) CountingApplications(ctx context.Context, scope model.Scope, flag string) (map[string]Coverage, bool) {
 	recent := d.gather(ctx, query{Scope: scope, OnlyCounting: true, ByApplication: true}).clients
-	applications := map[string]Coverage{}
+	applications, isComplete := map[string]Coverage{}, true
 	for _, s := range recent {
-		if s.GetCountsRequests() {
+		if tokenUseOf(s) == excessUse {
+			isComplete = false
+		} else if s.GetCountsRequests() {
 			applications[applicationOf(s)] = Coverage{}
 		}
 	}
@@ -61,7 +37,7 @@ func (d *Directory) CountingApplications(ctx context.Context, scope model.Scope,
 			applications[use.application] = c
 		}
 	}
-	return applications
+	return applications, isComplete
 }
 
 // useState is what the processes of one use of a token show about counting.
@@ -136,48 +112,4 @@ func (d *Directory) StartingApplications(ctx context.Context, scope model.Scope)
 		}
 	}
 	return slices.Sorted(maps.Keys(names))
-}
-
-// recordTokenUse remembers the application and the token of a client. The caller holds e.mu.
-func (e *Environment) recordTokenUse(s *hoistv1.ClientStatus, heard, started time.Time) {
-	if !isServerSideApplication(s) {
-		return
-	}
-	uses := e.uncounted
-	if s.GetCountsRequests() {
-		uses = e.counted
-	}
-	times, isKnown := uses[tokenUseOf(s)]
-	if !isKnown && len(uses) >= maxTokenUses {
-		return
-	}
-	if heard.After(times.heard) {
-		times.heard = heard
-	}
-	isOwnExit := s.GetClosing() && s.GetEpoch() != "" // a parent that reports its child's exit knows only the session
-	if started.After(times.started) && (s.GetCountsRequests() || isOwnExit) {
-		times.started = started
-	}
-	uses[tokenUseOf(s)] = times
-}
-
-// recentTokenUses returns a status for each recent use of a token with counting, and for each without. Its AgeMs is the time since the
-// newest recorded start, or centuries if there is none.
-func (e *Environment) recentTokenUses() (list []*hoistv1.ClientStatus) {
-	e.mu.Lock()
-	defer e.mu.Unlock()
-	for counts, uses := range map[bool]tokenUses{true: e.counted, false: e.uncounted} {
-		for use, times := range uses {
-			if time.Since(times.heard) > tokenUseRetention {
-				delete(uses, use)
-				continue
-			}
-			session := deriveSession(use.application, use.token.id, use.token.name, strconv.FormatBool(counts))
-			list = append(list, &hoistv1.ClientStatus{
-				Client:  &hoistv1.ClientInfo{Session: session, Application: use.application},
-				TokenId: use.token.id, TokenName: use.token.name, CountsRequests: counts, AgeMs: time.Since(times.started).Milliseconds(),
-			})
-		}
-	}
-	return list
 }

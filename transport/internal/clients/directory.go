@@ -55,6 +55,7 @@ func NewDirectory(registry *Registry, cluster peers.Cluster, roster *peers.Roste
 	cluster.HandleQuery(queryTopic, d.serveQuery)
 	cluster.HandleQuery(exitsTopic, d.serveExits)
 	cluster.HandleQuery(copiesTopic, d.serveCopies)
+	cluster.HandleQuery(useCopiesTopic, d.serveUseCopies)
 	return d
 }
 

@@ -5,8 +5,6 @@ import (
 	"errors"
 	"io"
 	"io/fs"
-	"maps"
-	"slices"
 	"time"
 
 	"google.golang.org/protobuf/proto"
@@ -16,12 +14,13 @@ import (
 	"github.com/hoistflags/hoist/transport/sealed"
 )
 
-// savedRegistry is the content of a server's file. While the server runs, the file holds only Copies, which reveals a crash.
+// savedRegistry is the content of a server's file. While the server runs, the file holds only Copies and Uses, which reveals a crash.
 type savedRegistry struct {
 	StoppedAt    time.Time          `json:"stoppedAt,omitzero"`
 	LostAt       time.Time          `json:"lostAt,omitzero"`
 	Environments []savedEnvironment `json:"environments,omitempty"`
 	Copies       []clientCopy       `json:"copies,omitempty"`
+	Uses         []useCopy          `json:"uses,omitempty"`
 }
 
 type savedEnvironment struct {
@@ -37,7 +36,7 @@ func (r *Registry) Load(path string) error {
 		err = nil
 	}
 	copies, copyErr := r.copies()
-	if err = errors.Join(err, copyErr, writeFile(path, savedRegistry{Copies: slices.Collect(maps.Values(copies))})); err != nil {
+	if err = errors.Join(err, copyErr, writeFile(path, copies.asSaved())); err != nil {
 		r.lostAt = time.Now()
 	}
 	return err
@@ -56,13 +55,17 @@ func (r *Registry) read(path string) error {
 	if saved.StoppedAt.IsZero() {
 		r.lostAt = time.Now()
 	}
+	for _, c := range saved.Uses {
+		r.mergeUseCopy(c)
+	}
+	stoppedMs := max(time.Since(saved.StoppedAt).Milliseconds(), 0)
 	for _, one := range saved.Environments {
 		var report hoistv1.ReportUseRequest
 		if err := proto.Unmarshal(one.Report, &report); err != nil {
 			return err
 		}
 		for _, s := range report.GetDownstream() {
-			s.AgeMs, s.Connections = s.GetAgeMs()+max(time.Since(saved.StoppedAt).Milliseconds(), 0), 0
+			s.AgeMs, s.KnownMs, s.Connections = s.GetAgeMs()+stoppedMs, s.GetKnownMs()+stoppedMs, 0
 			s.DisconnectedMs = 0 // the server has ended the stream
 		}
 		if err := r.Environment(one.Scope).Report(Caller{}, &report); err != nil {
@@ -78,7 +81,8 @@ func (r *Registry) Save(path string) error {
 	if err != nil {
 		return err
 	}
-	saved := savedRegistry{StoppedAt: time.Now(), LostAt: r.lostTime(), Copies: slices.Collect(maps.Values(copies))}
+	saved := copies.asSaved()
+	saved.StoppedAt, saved.LostAt = time.Now(), r.lostTime()
 	for scope, e := range r.all() {
 		report, err := proto.Marshal(e.asReport())
 		if err != nil {

@@ -189,8 +189,10 @@ func (e *Environment) Report(c Caller, r *hoistv1.ReportUseRequest) error {
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	for i, s := range relayed {
-		if one := e.record(s, now.Add(-ageOf(r.GetDownstream()[i].GetAgeMs()))); one != nil {
+		heard := now.Add(-ageOf(r.GetDownstream()[i].GetAgeMs()))
+		if one := e.store(s, heard); one != nil {
 			one.adoptTimes(r.GetDownstream()[i], now)
+			e.recordTokenUse(s, heard, one.firstSeen)
 		}
 	}
 	if r.GetDownstreamIncomplete() {

@@ -37,7 +37,8 @@ type Registry struct {
 	due     chan struct{} // see copiesDue
 }
 
-// copiesDue returns the channel that signals that an edge has appeared, or that a replicated client has exited.
+// copiesDue returns the channel that signals that an edge has appeared, a replicated client has exited, or the summary of a token's
+// use has changed.
 func (r *Registry) copiesDue() chan struct{} {
 	r.dueOnce.Do(func() { r.due = make(chan struct{}, 1) })
 	return r.due
@@ -51,9 +52,7 @@ func (r *Registry) Environment(scope model.Scope) *Environment {
 		if r.environments == nil {
 			r.environments = map[model.Scope]*Environment{}
 		}
-		r.environments[scope] = &Environment{
-			entries: map[identity]*entry{}, counted: tokenUses{}, uncounted: tokenUses{}, copiesDue: r.copiesDue(),
-		}
+		r.environments[scope] = &Environment{entries: map[identity]*entry{}, uses: map[tokenUse]useHistory{}, copiesDue: r.copiesDue()}
 	}
 	return r.environments[scope]
 }
@@ -79,9 +78,8 @@ type Environment struct {
 
 	mu        sync.Mutex // guards the fields below, and the entries
 	entries   map[identity]*entry
-	counts    [2]int    // number of entries, by budgetOf
-	counted   tokenUses // by processes that count requests
-	uncounted tokenUses // by the others, and by any process before it counts
+	counts    [2]int // number of entries, by budgetOf
+	uses      map[tokenUse]useHistory
 	evictedAt time.Time
 	droppedAt time.Time // when a client that reports revisions was last dropped at a limit, here or on an edge
 	relay     relayState
@@ -128,9 +126,19 @@ func budgetOf(s *hoistv1.ClientStatus) (index, limit int) {
 	return 0, maxClients
 }
 
-// record stores a status that was current at heard, unless a later one of the session is stored. It returns nil if the client is dropped at
+// record stores the status of a client that is in contact now, and the use of its token. It returns nil if the client is dropped at the
+// limit. The caller holds e.mu.
+func (e *Environment) record(s *hoistv1.ClientStatus, now time.Time) *entry {
+	one := e.store(s, now)
+	if one != nil {
+		e.recordTokenUse(s, now, one.firstSeen)
+	}
+	return one
+}
+
+// store stores a status that was current at heard, unless a later one of the session is stored. It returns nil if the client is dropped at
 // the limit. The caller holds e.mu.
-func (e *Environment) record(s *hoistv1.ClientStatus, heard time.Time) *entry {
+func (e *Environment) store(s *hoistv1.ClientStatus, heard time.Time) *entry {
 	found := e.entries[identityOf(s)]
 	if found == nil {
 		budget, limit := budgetOf(s)
@@ -156,15 +164,18 @@ func (e *Environment) record(s *hoistv1.ClientStatus, heard time.Time) *entry {
 		found.lastSeen = heard
 	}
 	found.lifetime.extend(heard)
-	e.recordTokenUse(s, heard, found.firstSeen)
 	if old == nil && isReportingEdge(s) || found.copied && s.GetClosing() {
-		select {
-		case e.copiesDue <- struct{}{}:
-		default:
-		}
+		e.requestCopies()
 	}
 	e.recordChange(found, old == nil || s.GetClosing())
 	return found
+}
+
+func (e *Environment) requestCopies() {
+	select {
+	case e.copiesDue <- struct{}{}:
+	default:
+	}
 }
 
 // recordDropped makes the view partial if the client is one that a wait would have to include.

@@ -17,7 +17,7 @@ import (
 )
 
 // A registry is lost when its server crashes or is removed. Each server therefore copies a part of it to its file and to the other servers:
-// all edges, and a sample of the SDKs, which shows that the environment has clients whose confirmation is needed.
+// all edges, the uses of tokens, and a sample of the SDKs, which shows that the environment has clients whose confirmation is needed.
 
 const (
 	copiesTopic       = "clients.copies"
@@ -42,12 +42,29 @@ type copyKey struct {
 	closing bool
 }
 
+// copySet is the replicated part of a registry.
+type copySet struct {
+	clients map[copyKey]clientCopy
+	uses    map[useCopyKey]useCopy
+}
+
+// differsFrom reports whether the sets differ in more than a periodic refresh would renew.
+func (c copySet) differsFrom(other copySet) bool {
+	return !maps.EqualFunc(c.clients, other.clients, func(_, _ clientCopy) bool { return true }) ||
+		!maps.EqualFunc(c.uses, other.uses, func(a, b useCopy) bool { return a.History.summary() == b.History.summary() })
+}
+
+// asSaved returns the file of a running server.
+func (c copySet) asSaved() savedRegistry {
+	return savedRegistry{Copies: slices.Collect(maps.Values(c.clients)), Uses: slices.Collect(maps.Values(c.uses))}
+}
+
 // Replicate copies clients to the other servers, and to the file at path unless that is empty, until ctx ends. It passes errors to warn,
 // and tries again later. It must have returned before Registry.Save is called.
 func (d *Directory) Replicate(ctx context.Context, path string, warn func(error)) {
 	tick := time.NewTicker(peers.PollInterval)
 	defer tick.Stop()
-	var previous map[copyKey]clientCopy
+	var previous copySet
 	for copiedAt := time.Now(); ; {
 		select {
 		case <-tick.C:
@@ -60,30 +77,33 @@ func (d *Directory) Replicate(ctx context.Context, path string, warn func(error)
 			warn(err)
 			continue
 		}
-		sameKeys := maps.EqualFunc(copies, previous, func(_, _ clientCopy) bool { return true })
-		if sameKeys && (len(copies) == 0 || time.Since(copiedAt) < refreshCopiesEvery) {
+		if !copies.differsFrom(previous) && (len(copies.clients)+len(copies.uses) == 0 || time.Since(copiedAt) < refreshCopiesEvery) {
 			continue
 		}
 		previous, copiedAt = copies, time.Now()
-		if err := d.storeCopies(ctx, path, slices.Collect(maps.Values(copies))); err != nil {
+		if err := d.storeCopies(ctx, path, copies.asSaved()); err != nil {
 			warn(err)
 		}
 	}
 }
 
 // storeCopies writes the file and sends the copies. A server that does not respond gets them with the next refresh.
-func (d *Directory) storeCopies(ctx context.Context, path string, copies []clientCopy) (err error) {
+func (d *Directory) storeCopies(ctx context.Context, path string, saved savedRegistry) (err error) {
 	if path != "" {
-		err = writeFile(path, savedRegistry{Copies: copies})
+		err = writeFile(path, saved)
 	}
+	return errors.Join(err, sendCopies(ctx, d.cluster, copiesTopic, saved.Copies), sendCopies(ctx, d.cluster, useCopiesTopic, saved.Uses))
+}
+
+func sendCopies[T any](ctx context.Context, cluster peers.Cluster, topic string, copies []T) error {
 	for part := range slices.Chunk(copies, maxCopiesPerQuery) {
-		request, encodeErr := json.Marshal(part)
-		if encodeErr != nil {
-			return errors.Join(err, encodeErr)
+		request, err := json.Marshal(part)
+		if err != nil {
+			return err
 		}
-		d.cluster.QueryServers(ctx, copiesTopic, request)
+		cluster.QueryServers(ctx, topic, request)
 	}
-	return err
+	return nil
 }
 
 func (d *Directory) serveCopies(_ context.Context, request []byte) ([]byte, error) {
@@ -97,13 +117,14 @@ func (d *Directory) serveCopies(_ context.Context, request []byte) ([]byte, erro
 	}))
 }
 
-// copies returns the clients to replicate.
-func (r *Registry) copies() (map[copyKey]clientCopy, error) {
-	copies := map[copyKey]clientCopy{}
+// copies returns what to replicate.
+func (r *Registry) copies() (copySet, error) {
+	copies := copySet{map[copyKey]clientCopy{}, map[useCopyKey]useCopy{}}
 	for scope, e := range r.all() {
-		if err := e.addCopies(scope, copies); err != nil {
-			return nil, err
+		if err := e.addCopies(scope, copies.clients); err != nil {
+			return copySet{}, err
 		}
+		e.addUseCopies(scope, copies.uses)
 	}
 	return copies, nil
 }
@@ -160,7 +181,7 @@ func (e *Environment) mergeCopy(s *hoistv1.ClientStatus, c clientCopy) {
 	defer e.mu.Unlock()
 	one := e.entries[identityOf(s)]
 	if one == nil || one.status.Load().GetSequence() < s.GetSequence() {
-		one = e.record(s, time.Now().Add(-max(time.Since(c.LastSeen), 0)))
+		one = e.store(s, time.Now().Add(-max(time.Since(c.LastSeen), 0)))
 	}
 	if one != nil {
 		one.lifetime.extend(c.Lifetime.First)

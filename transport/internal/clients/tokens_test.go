@@ -27,14 +27,15 @@ func TestCountingApplications_TrustsTokenNameOnlyIfItIsUnique(t *testing.T) {
 			grant := model.Grant{Kind: model.TokenServer, Name: "app"}
 			c.namesake.ID, c.namesake.Grant = "second", grant
 			registry := new(Registry)
-			d := newDirectoryWithTokens(registry, &fsm.Token{ID: "first", Grant: grant}, &c.namesake)
+			d := newDirectoryWithTokens(registry, &peers.Local{}, &fsm.Token{ID: "first", Grant: grant}, &c.namesake)
 			require.NoError(t, registry.Environment(model.Scope{}).Report(Caller{}, &hoistv1.ReportUseRequest{
 				Downstream: []*hoistv1.ClientStatus{
 					{Client: &hoistv1.ClientInfo{Session: "a", Application: "server"}, TokenName: "app", CountsRequests: true},
 					{Client: &hoistv1.ClientInfo{Session: "b", Application: "server"}, TokenName: "app"},
 				},
 			}))
-			require.Equal(t, map[string]Coverage{"server": c.want}, d.CountingApplications(t.Context(), model.Scope{}, "checkout"))
+			applications, _ := d.CountingApplications(t.Context(), model.Scope{}, "checkout")
+			require.Equal(t, map[string]Coverage{"server": c.want}, applications)
 		})
 	}
 }
@@ -44,12 +45,13 @@ func TestCountingApplications_IgnoresExitsThatAParentReports(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		token := &fsm.Token{ID: "id", Grant: model.Grant{Kind: model.TokenServer, Name: "jobs"}}
 		registry := new(Registry)
-		d := newDirectoryWithTokens(registry, token)
+		d := newDirectoryWithTokens(registry, &peers.Local{}, token)
 		report := func(session string, s *hoistv1.ClientStatus) Coverage {
 			time.Sleep(time.Second)
 			s.Client = &hoistv1.ClientInfo{Session: session, Application: "worker"}
 			require.NoError(t, registry.Environment(model.Scope{}).Report(Caller{Token: token}, &hoistv1.ReportUseRequest{Status: s}))
-			return d.CountingApplications(t.Context(), model.Scope{}, "checkout")["worker"]
+			applications, _ := d.CountingApplications(t.Context(), model.Scope{}, "checkout")
+			return applications["worker"]
 		}
 		report("parent", &hoistv1.ClientStatus{Sequence: 1, Epoch: "epoch"})
 		report("child", &hoistv1.ClientStatus{Sequence: 1, Epoch: "epoch", CountsRequests: true})
@@ -70,9 +72,9 @@ func TestIsDismissed_IgnoresNamesakesIfTheStatusHasTheID(t *testing.T) {
 	}
 }
 
-// newDirectoryWithTokens returns the directory of a single server, whose tokens can read every flag.
-func newDirectoryWithTokens(registry *Registry, tokens ...*fsm.Token) *Directory {
-	return NewDirectory(registry, &peers.Local{}, nil, existingEnvironments{}, func(string) []*fsm.Token { return tokens }, nil,
+// newDirectoryWithTokens returns a directory whose tokens can read every flag.
+func newDirectoryWithTokens(registry *Registry, cluster peers.Cluster, tokens ...*fsm.Token) *Directory {
+	return NewDirectory(registry, cluster, nil, existingEnvironments{}, func(string) []*fsm.Token { return tokens }, nil,
 		func(model.Scope, *fsm.Token, string) bool { return false })
 }
 

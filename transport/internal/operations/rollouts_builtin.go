@@ -108,7 +108,10 @@ func (rollouts Rollouts) describeUncounted(ctx context.Context, scope model.Scop
 // checkCounted rejects a start of the built-in plan that nothing would measure. A start that changes nothing, or that fails for another
 // reason, keeps that result.
 func (rollouts Rollouts) checkCounted(ctx context.Context, req Request, state *fsm.State, env *fsm.Environment, c rolloutStart) error {
-	if requestCheckOf(c.Plan) == nil || len(rollouts.countingApplications(ctx, c.Scope, c.Plan.Flag)) > 0 {
+	if requestCheckOf(c.Plan) == nil {
+		return nil
+	}
+	if counting, _ := rollouts.countingApplications(ctx, c.Scope, c.Plan.Flag); len(counting) > 0 {
 		return nil
 	}
 	if c.preview(state, env, req.Caller.Actor) == nil {

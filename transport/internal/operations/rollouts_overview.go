@@ -35,16 +35,17 @@ type flagTraffic struct {
 	perSecond       float64  // the evaluations of the counting applications
 }
 
-// countingApplications returns the applications that have recently counted requests, with the names that usage counts have.
-func (rollouts Rollouts) countingApplications(ctx context.Context, scope model.Scope, flag string) map[string]clients.Coverage {
+// countingApplications is clients.Directory.CountingApplications with the names that usage counts have.
+func (rollouts Rollouts) countingApplications(ctx context.Context, scope model.Scope, flag string) (map[string]clients.Coverage, bool) {
 	if rollouts.directory == nil {
-		return nil
+		return nil, true
 	}
+	reported, isComplete := rollouts.directory.CountingApplications(ctx, scope, flag)
 	applications := map[string]clients.Coverage{}
-	for name, coverage := range rollouts.directory.CountingApplications(ctx, scope, flag) {
+	for name, coverage := range reported {
 		applications[usage.StoredName(name)] = coverage
 	}
-	return applications
+	return applications, isComplete
 }
 
 // withTokens names the part of an application that uses some tokens, as in "server with token billing".
@@ -57,8 +58,11 @@ func withTokens(application string, tokens []string) string {
 }
 
 func (rollouts Rollouts) readTraffic(ctx context.Context, env *fsm.Environment, key string) flagTraffic {
-	counting := rollouts.countingApplications(ctx, model.Scope{Tenant: env.Tenant(), Environment: env.Key()}, key)
+	counting, isComplete := rollouts.countingApplications(ctx, model.Scope{Tenant: env.Tenant(), Environment: env.Key()}, key)
 	t := flagTraffic{countsRequests: len(counting) > 0}
+	if !isComplete {
+		t.possible = []string{fmt.Sprintf("applications and tokens beyond the limit of %d in a day", clients.MaxTokenUses)}
+	}
 	flag, ok := env.Flag(key)
 	if !ok || rollouts.usage == nil { // a change request can create the flag
 		return t

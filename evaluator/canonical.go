@@ -100,6 +100,11 @@ func (w *jsonWriter) stringList(name string, texts []string) {
 		return
 	}
 	w.openField(name, '[')
+	size := len("}") // a list often ends its record
+	for _, text := range texts {
+		size += len(text) + len(`"",`)
+	}
+	w.b = slices.Grow(w.b, size) // growing by steps would allocate five times the size of a long list
 	for _, text := range texts {
 		w.comma()
 		w.b = appendString(w.b, text)

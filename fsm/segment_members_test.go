@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"errors"
 	"fmt"
+	"io"
 	"math/rand/v2"
 	"slices"
 	"testing"
@@ -283,4 +284,20 @@ func TestRecordOf_IsNilForSegmentWithoutHistory(t *testing.T) {
 	event := n.store.State().NewEvents()[0].Audit
 	require.JSONEq(t, `{"key":"s"}`, string(n.store.State().RecordOf(&event)))
 	require.Nil(t, newNode(t).store.State().RecordOf(&event))
+}
+
+// A server that is short of memory still writes and hashes its snapshots, without a reservation.
+func TestSnapshot_MakesFewCopiesOfLongList_Long(t *testing.T) {
+	if testing.Short() {
+		t.Skip("the race detector adds allocations")
+	}
+	n, segment := nodeWithStaffSegmentOfSize(t, 200_000)
+	n.mustApply(swapMemberCommand(0))
+	state, size := n.store.State(), float64(len(segment.Canonical()))
+	copiesMadeBy := func(f func()) float64 { return float64(bytesAllocatedBy(f)) / size }
+
+	require.Less(t, copiesMadeBy(func() { segment.Canonical() }), 1.1)
+	require.Less(t, copiesMadeBy(func() { require.NoError(t, state.Save(io.Discard)) }), 1.5)
+	saved := bytes.NewReader(n.saveSnapshot())
+	require.Less(t, copiesMadeBy(func() { require.NoError(t, fsm.VerifySnapshot(saved, state.Index(), unlimitedMemory)) }), 13.0)
 }

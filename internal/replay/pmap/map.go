@@ -4,6 +4,8 @@
 // even through an unexported field, and nearly all packages reach these types through fsm.State or evaluator.Snapshot.
 package pmap
 
+import "slices"
+
 // A page splits when it has pageSize entries, and a directory sheet points to 2^sheetBits pages. A write copies one page, one sheet and the
 // list of sheets: about 3 KiB in total, at 10,000 entries as at 250,000.
 const (
@@ -92,6 +94,17 @@ func findInPage[T any](p *page[T], key string, hash uint64) *Entry[T] {
 // All calls yield for every entry in no particular order until it returns false.
 func All[T any](m *Map[T], yield func(key string, value T, revision uint64) bool) {
 	walk(m, 0, true, yield)
+}
+
+// SortedKeys returns the keys of m in ascending order.
+func SortedKeys[T any](m *Map[T]) []string {
+	keys := make([]string, 0, Len(m))
+	All(m, func(key string, _ T, _ uint64) bool {
+		keys = append(keys, key)
+		return true
+	})
+	slices.Sort(keys)
+	return keys
 }
 
 // Since calls yield for every entry whose revision is higher than the given one, in no particular order, until it

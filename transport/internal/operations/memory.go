@@ -20,15 +20,16 @@ import (
 
 // Estimated bytes of memory per element of a JSON definition.
 const (
-	bytesPerObject       = 768       // flag or segment
-	bytesPerPromotedItem = 2048      // flag or segment that a promotion changes
-	bytesPerJSONByte     = 2         // byte of JSON, in addition to the decoded copy
-	bytesPerValue        = 48        // value, counted by commas
-	bytesPerMember       = 16        // member of an edited list, since an edit occasionally rewrites the whole list
-	bytesPerLoadedMember = 384       // member of a list, at the peak of a snapshot or a restart
-	bytesPerBracket      = 12        // object or list
-	bytesPerNestedValue  = 128       // object or list in a flag with object values, or in a definition with more than manyBrackets
-	bytesPerPattern      = 160 << 10 // clause with compiled regular expressions
+	bytesPerObject        = 768       // flag or segment
+	bytesPerPromotedItem  = 2048      // flag or segment that a promotion changes
+	bytesPerJSONByte      = 2         // byte of JSON, in addition to the decoded copy
+	bytesPerValue         = 48        // value, counted by commas
+	bytesPerMember        = 16        // member of an edited list, since an edit occasionally rewrites the whole list
+	bytesPerRebuiltMember = 128       // member of a list that a bulk edit rebuilds
+	bytesPerLoadedMember  = 384       // member of a list, at the peak of a snapshot or a restart
+	bytesPerBracket       = 12        // object or list
+	bytesPerNestedValue   = 128       // object or list in a flag with object values, or in a definition with more than manyBrackets
+	bytesPerPattern       = 160 << 10 // clause with compiled regular expressions
 )
 
 // manyBrackets exceeds the bracket count of ordinary definitions. Their rules are covered by the estimates for bytes and commas, but an
@@ -140,7 +141,7 @@ const bulkEditKeys = 10_000
 func memberEditSize(state *fsm.State, c fsm.EditMembers) int {
 	stored, edited := includedCount(state, c), len(c.Add)+len(c.Remove)
 	if edited >= bulkEditKeys || c.Until != "" {
-		return 2 * bytesPerValue * (stored + edited)
+		return bytesPerRebuiltMember * (stored + edited)
 	}
 	return bytesPerMember*stored + 2*bytesPerValue*edited
 }

@@ -115,10 +115,7 @@ func startComponents(ctx context.Context, early *transport.Listener, c Config) (
 	if c.Registry != nil {
 		cfg.Registerer = c.Registry
 	}
-	cfg.ClaimMemory = func() (func(int64) error, func()) {
-		claim := memory.Claim()
-		return claim.Need, claim.Release
-	}
+	cfg.ClaimMemory = func() (func(int64) error, func()) { return claimSnapshotMemory(memory) }
 	ballast := make([]byte, loadingBallast) // kept alive until the data is loaded; see loadingBallast
 	node, err := cluster.Open(ctx, cfg)
 	runtime.KeepAlive(ballast)

@@ -214,7 +214,7 @@ func (e *fastEvaluation) encodeResponse(j *fastJob, r *http.Request, caller auth
 	env.Count(metrics.Connect, flag.Key(), &whole)
 	e.server.environments.Traces.Done(r.Header, env.Scope, flag.Key(), revision, &whole)
 	if !caller.IsOperator() {
-		env.Clients.Evaluated(clients.Connect, caller.Record())
+		env.Clients.Evaluated(clients.Connect, caller.Record(), usage.ChosenName(caller.Record(), r.Header))
 		env.RecordUse(usage.ApplicationOf(caller.Record(), r.Header), flag, &whole, &j.call.Context)
 		e.server.environments.Exposed(env, flag.Key(), &whole, &j.call.Context)
 	}

@@ -137,7 +137,7 @@ func (hd *Handler) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	if !ok {
 		return
 	}
-	hd.recordClient(v)
+	hd.recordClient(v, r)
 	switch {
 	case path == usagePath:
 		hd.serveUsage(w, r, v)

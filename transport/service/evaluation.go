@@ -3,6 +3,7 @@ package service
 import (
 	"cmp"
 	"context"
+	"net/http"
 
 	"connectrpc.com/connect"
 	"google.golang.org/protobuf/types/known/structpb"
@@ -52,7 +53,7 @@ func (s EvaluationService) prepareEvaluation(
 		return evaluationInput{}, err
 	}
 	out := evaluationInput{View: caller.View()}
-	out.application = applicationOf(ctx, caller)
+	out.application = usage.ApplicationOf(caller.Record(), requestHeader(ctx))
 	if err := caller.Meter(); err != nil {
 		return evaluationInput{}, err
 	}
@@ -66,17 +67,17 @@ func (s EvaluationService) prepareEvaluation(
 	out.federated = s.Places.Others[scope]
 	out.environment, err = s.Places.For(scope, out.Filter)
 	if err == nil && !out.Trial {
-		out.environment.Clients.Evaluated(clients.Connect, caller.Record())
+		out.environment.Clients.Evaluated(clients.Connect, caller.Record(), usage.ChosenName(caller.Record(), requestHeader(ctx)))
 	}
 	return out, err
 }
 
-// applicationOf returns the application under which a call's evaluations are counted.
-func applicationOf(ctx context.Context, caller auth.Caller) usage.Application {
+// requestHeader returns the header of a Connect call, or nil.
+func requestHeader(ctx context.Context) http.Header {
 	if call, ok := connect.CallInfoForHandlerContext(ctx); ok {
-		return usage.ApplicationOf(caller.Record(), call.RequestHeader())
+		return call.RequestHeader()
 	}
-	return usage.ApplicationOf(caller.Record(), nil)
+	return nil
 }
 
 func missingKeyError() error {

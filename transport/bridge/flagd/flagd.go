@@ -19,6 +19,7 @@ import (
 	"github.com/hoistflags/hoist/transport/auth"
 	"github.com/hoistflags/hoist/transport/bridge"
 	"github.com/hoistflags/hoist/transport/internal/clients"
+	"github.com/hoistflags/hoist/transport/internal/usage"
 	"github.com/hoistflags/hoist/transport/source"
 )
 
@@ -140,7 +141,7 @@ func (c *call) admit(verb string) (err error) {
 	c.view, c.federated = c.caller.View(), c.Places.Others[c.caller.Scope("")]
 	c.env, err = c.Places.For(c.caller.Scope(""), c.view.Filter)
 	if err == nil && verb == fsm.VerbEvaluate && !c.view.Trial {
-		c.env.Clients.Evaluated(clients.FlagdRPC, c.caller.Record())
+		c.env.Clients.Evaluated(clients.FlagdRPC, c.caller.Record(), usage.ChosenName(c.caller.Record(), c.header))
 	}
 	return err
 }

@@ -12,9 +12,11 @@ import (
 	"github.com/hoistflags/hoist/fsm"
 	"github.com/hoistflags/hoist/fsm/model"
 	flagdv1 "github.com/hoistflags/hoist/transport/api/hoist/flagd/v1"
+	hoistv1 "github.com/hoistflags/hoist/transport/api/hoist/v1"
 	"github.com/hoistflags/hoist/transport/apierror"
 	"github.com/hoistflags/hoist/transport/internal/clients"
 	"github.com/hoistflags/hoist/transport/internal/reconnect"
+	"github.com/hoistflags/hoist/transport/internal/usage"
 )
 
 const idleAfter = 15 * time.Second
@@ -27,8 +29,12 @@ func (c *call) syncCaller() clients.Caller {
 	return clients.Caller{Protocol: clients.Flagd, Token: c.caller.Record(), Address: c.address}
 }
 
+func (c *call) clientInfo() *hoistv1.ClientInfo {
+	return &hoistv1.ClientInfo{Application: usage.ChosenName(c.caller.Record(), c.header)}
+}
+
 func (c *call) fetch(context.Context, *flagdv1.SyncRequest) (*flagdv1.SyncResponse, error) {
-	c.env.Clients.Polled(c.syncCaller(), nil)
+	c.env.Clients.Polled(c.syncCaller(), c.clientInfo())
 	c.recordSubscription()
 	d, err := c.catalog.Of(c.env)
 	if err != nil {
@@ -42,7 +48,7 @@ func (c *call) sync(ctx context.Context, out *connect.ServerStream[flagdv1.SyncR
 	if err := c.admit(fsm.VerbFollowConfig); err != nil {
 		return err
 	}
-	defer c.env.Clients.Subscribe(c.syncCaller(), nil, 0).Close()
+	defer c.env.Clients.Subscribe(c.syncCaller(), c.clientInfo(), 0).Close()
 	sent := ""
 	return follow(ctx, c, out, func(_, _ *evaluator.Snapshot) (*flagdv1.SyncResponse, error) {
 		c.recordSubscription()

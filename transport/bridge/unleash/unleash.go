@@ -2,6 +2,7 @@
 package unleash
 
 import (
+	"cmp"
 	"encoding/json"
 	"errors"
 	"io"
@@ -97,7 +98,7 @@ func (h *handler) features(w http.ResponseWriter, c call) error {
 	sdk, version, _ := strings.Cut(c.Header.Get("Unleash-Sdk"), ":")
 	c.env.Clients.Polled(clients.Caller{Protocol: clients.Unleash, Token: c.caller.Record(), Address: c.RemoteAddr},
 		&hoistv1.ClientInfo{
-			Application: c.Header.Get("Unleash-Appname"),
+			Application: cmp.Or(c.Header.Get("Unleash-Appname"), usage.ChosenName(c.caller.Record(), c.Header)),
 			Instance:    c.Header.Get("Unleash-Instanceid"),
 			Sdk:         sdk,
 			SdkVersion:  version,

@@ -2,6 +2,7 @@ package clients
 
 import (
 	"context"
+	"fmt"
 	"maps"
 	"math"
 	"slices"
@@ -18,18 +19,31 @@ type Coverage struct {
 	Ambiguous          []string // a process counts, but an older server or edge does not report which token of this name it has
 }
 
-// CountingApplications returns the applications that have counted requests within a day, with their coverage of a flag. The boolean
-// result is false if MaxTokenUses was exceeded in that time, so that a coverage may lack tokens. It waits at most 4 s.
-func (d *Directory) CountingApplications(ctx context.Context, scope model.Scope, flag string) (map[string]Coverage, bool) {
-	recent := d.gather(ctx, query{Scope: scope, OnlyCounting: true, ByApplication: true}).clients
-	applications, isComplete := map[string]Coverage{}, true
+// CountingApplications returns the applications that have counted requests within a day, with their coverage of a flag. gaps has the
+// reasons why a coverage may lack tokens. A server that is down causes none, because the uses are replicated. It waits at most 4 s.
+func (d *Directory) CountingApplications(
+	ctx context.Context, scope model.Scope, flag string,
+) (applications map[string]Coverage, gaps []string) {
+	withoutCopies := make(chan map[string]string, 1)
+	go func() {
+		_, missing := d.cluster.QueryServers(ctx, useCopiesTopic, []byte("[]"))
+		withoutCopies <- missing
+	}()
+	v := d.gather(ctx, query{Scope: scope, OnlyCounting: true, ByApplication: true})
+	for name := range <-withoutCopies {
+		if v.servers[name] != nil {
+			gaps = append(gaps, "server "+name+" runs an older release, which forgets the processes that have ended")
+		}
+	}
+	recent, applications := v.clients, map[string]Coverage{}
 	for _, s := range recent {
 		if tokenUseOf(s) == excessUse {
-			isComplete = false
+			gaps = append(gaps, fmt.Sprintf("more than %d combinations of an application and a token were used in a day", maxTokenUses))
 		} else if s.GetCountsRequests() {
 			applications[applicationOf(s)] = Coverage{}
 		}
 	}
+	slices.Sort(gaps)
 	access := d.accessTo(scope, flag)
 	for use, state := range summarizeUses(recent, d.gather(ctx, query{Scope: scope}).clients, access) {
 		if c, ok := applications[use.application]; ok {
@@ -37,7 +51,7 @@ func (d *Directory) CountingApplications(ctx context.Context, scope model.Scope,
 			applications[use.application] = c
 		}
 	}
-	return applications, isComplete
+	return applications, slices.Compact(gaps)
 }
 
 // useState is what the processes of one use of a token show about counting.

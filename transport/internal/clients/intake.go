@@ -141,24 +141,25 @@ func (e *Environment) Polled(c Caller, info *hoistv1.ClientInfo) {
 	e.record(s, time.Now())
 }
 
-// remoteCaller is a token that is used for remote evaluation.
+// remoteCaller is an application that uses a token for remote evaluation.
 type remoteCaller struct {
-	protocol string
-	token    *fsm.Token
+	protocol, application string
+	token                 *fsm.Token
 }
 
-// Evaluated records a remote evaluation. All callers with one token are one client. It does not lock or allocate, except once in five
-// seconds for each token.
-func (e *Environment) Evaluated(protocol string, token *fsm.Token) {
-	if _, recent := e.evaluating.Load(remoteCaller{protocol, token}); !recent {
-		e.recordRemote(remoteCaller{protocol, token})
+// Evaluated records a remote evaluation. All callers with one token and one application name, which may be empty, are one client. It does
+// not retain the name. It does not lock or allocate, except once in five seconds for each client.
+func (e *Environment) Evaluated(protocol string, token *fsm.Token, application string) {
+	application = application[:min(len(application), maxText)]
+	if _, recent := e.evaluating.Load(remoteCaller{protocol, application, token}); !recent {
+		e.recordRemote(remoteCaller{protocol, strings.Clone(application), token})
 	}
 }
 
 func (e *Environment) recordRemote(c remoteCaller) {
 	if _, recent := e.evaluating.LoadOrStore(c, nil); !recent {
 		time.AfterFunc(relayEvery, func() { e.evaluating.Delete(c) })
-		e.Polled(Caller{Protocol: c.protocol, Token: c.token}, nil)
+		e.Polled(Caller{Protocol: c.protocol, Token: c.token}, &hoistv1.ClientInfo{Application: c.application})
 	}
 }
 

@@ -102,5 +102,5 @@ func TestRegistry_UsesUnder1KiBPerClient(t *testing.T) {
 		require.NoError(t, e.Report(Caller{Address: fmt.Sprintf("10.0.0.1:%d", i)}, r))
 	}
 	require.Less(t, (heap()-before)/count, int64(1024), "bytes per client")
-	require.Zero(t, testing.AllocsPerRun(1000, func() { e.Evaluated(OFREP, token) }))
+	require.Zero(t, testing.AllocsPerRun(1000, func() { e.Evaluated(OFREP, token, "shop") }))
 }

@@ -186,5 +186,8 @@ func (e *Environment) mergeCopy(s *hoistv1.ClientStatus, c clientCopy) {
 	if one != nil {
 		one.lifetime.extend(c.Lifetime.First)
 		one.lifetime.extend(c.Lifetime.Last)
+		if first := c.Lifetime.First; !first.IsZero() && first.Before(one.firstSeen) {
+			one.firstSeen = first
+		}
 	}
 }

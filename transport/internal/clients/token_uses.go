@@ -16,8 +16,7 @@ import (
 const (
 	useCopiesTopic    = "clients.uses"
 	tokenUseRetention = 24 * time.Hour
-	// MaxTokenUses is how many combinations of an application and a token an environment remembers.
-	MaxTokenUses = 1000
+	maxTokenUses      = 1000 // in one environment
 )
 
 // tokenUse is an application with one of its tokens. Unrelated services can share a default name, such as "gunicorn".
@@ -26,7 +25,7 @@ type tokenUse struct {
 	token       tokenRef
 }
 
-// excessUse stands for all uses beyond MaxTokenUses. No client can report its name, which is not printable.
+// excessUse stands for all uses beyond maxTokenUses. No client can report its name, which is not printable.
 var excessUse = tokenUse{application: "\x00"}
 
 func tokenUseOf(s *hoistv1.ClientStatus) tokenUse {
@@ -92,7 +91,7 @@ func (e *Environment) recordTokenUse(s *hoistv1.ClientStatus, heard, started tim
 
 // mergeTokenUse adds to the history of a use. The caller holds e.mu.
 func (e *Environment) mergeTokenUse(use tokenUse, other useHistory) {
-	if _, isKnown := e.uses[use]; !isKnown && len(e.uses) >= MaxTokenUses {
+	if _, isKnown := e.uses[use]; !isKnown && len(e.uses) >= maxTokenUses {
 		use = excessUse
 	}
 	old, now := e.uses[use], time.Now()

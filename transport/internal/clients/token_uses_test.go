@@ -53,12 +53,16 @@ func (c *testCluster) start(t *testing.T, path string) *testServer {
 }
 
 func (s *testServer) QueryServers(ctx context.Context, topic string, request []byte) (map[string][]byte, map[string]string) {
-	responses := map[string][]byte{}
+	responses, missing := map[string][]byte{}, map[string]string{}
 	for path, server := range s.cluster.servers.Range {
-		response, _ := server.(*testServer).Local.QueryServers(ctx, topic, request)
-		responses[path.(string)] = response["local"]
+		name := filepath.Base(path.(string))
+		if response, reason := server.(*testServer).Local.QueryServers(ctx, topic, request); reason == nil {
+			responses[name] = response["local"]
+		} else {
+			missing[name] = reason["local"]
+		}
 	}
-	return responses, nil
+	return responses, missing
 }
 
 // report sends the next status of a process of the application "server", a millisecond after the previous one.
@@ -135,13 +139,27 @@ func TestCountingApplications_FollowsNewestProcessDespiteOutage(t *testing.T) {
 	}
 }
 
+func TestCountingApplications_KeepsIdleForkingWorkerCountedDespiteOutage(t *testing.T) {
+	forEachOutage(t, func(t *testing.T, s *testServer, outage func() *testServer) {
+		s.report(cronToken, "parent", &hoistv1.ClientStatus{})
+		s.report(cronToken, "child", &hoistv1.ClientStatus{CountsRequests: true, Closing: true})
+		for range 5 {
+			time.Sleep(25 * time.Second)
+			s.report(cronToken, "parent", &hoistv1.ClientStatus{})
+		}
+		s = outage()
+		s.report(cronToken, "parent", &hoistv1.ClientStatus{})
+		require.Equal(t, Coverage{Counted: []string{"cron"}}, s.coverage())
+	})
+}
+
 func TestCountingApplications_ReportsUsesBeyondTheLimit(t *testing.T) {
 	forEachOutage(t, func(t *testing.T, s *testServer, outage func() *testServer) {
 		isComplete := func() bool {
-			_, isComplete := s.directory.CountingApplications(t.Context(), model.Scope{}, "checkout")
-			return isComplete
+			_, gaps := s.directory.CountingApplications(t.Context(), model.Scope{}, "checkout")
+			return len(gaps) == 0
 		}
-		for i := range MaxTokenUses {
+		for i := range maxTokenUses {
 			s.registry.Environment(model.Scope{}).Polled(Caller{Token: webToken}, &hoistv1.ClientInfo{Application: fmt.Sprint("app-", i)})
 		}
 		require.True(t, isComplete())
@@ -153,5 +171,19 @@ func TestCountingApplications_ReportsUsesBeyondTheLimit(t *testing.T) {
 		time.Sleep(tokenUseRetention + time.Second)
 		s = s.cluster.start(t, s.path)
 		require.True(t, isComplete())
+	})
+}
+
+func TestCountingApplications_ReportsAnOlderServerButNotOneThatIsDown(t *testing.T) {
+	dir := t.TempDir()
+	synctest.Test(t, func(t *testing.T) {
+		var c testCluster
+		s, older := c.start(t, filepath.Join(dir, "a")), new(testServer)
+		defer s.crash()
+		older.HandleQuery(queryTopic, s.directory.serveQuery)
+		c.servers.Store("older", older)
+		c.servers.Store("down", new(testServer))
+		_, gaps := s.directory.CountingApplications(t.Context(), model.Scope{}, "checkout")
+		require.Equal(t, []string{"server older runs an older release, which forgets the processes that have ended"}, gaps)
 	})
 }

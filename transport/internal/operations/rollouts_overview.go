@@ -31,21 +31,22 @@ type flagTraffic struct {
 	ambiguous       []string // counting, with the names that stand for several tokens
 	possible        []string // those that get all flags, and do not report which of them they evaluate
 	starting        []string // those that count requests, and may not have reported their first evaluations yet
+	gaps            []string // why applications or tokens may be missing from these lists
 	countsRequests  bool     // any application of the environment does
 	perSecond       float64  // the evaluations of the counting applications
 }
 
 // countingApplications is clients.Directory.CountingApplications with the names that usage counts have.
-func (rollouts Rollouts) countingApplications(ctx context.Context, scope model.Scope, flag string) (map[string]clients.Coverage, bool) {
+func (rollouts Rollouts) countingApplications(ctx context.Context, scope model.Scope, flag string) (map[string]clients.Coverage, []string) {
 	if rollouts.directory == nil {
-		return nil, true
+		return nil, nil
 	}
-	reported, isComplete := rollouts.directory.CountingApplications(ctx, scope, flag)
+	reported, gaps := rollouts.directory.CountingApplications(ctx, scope, flag)
 	applications := map[string]clients.Coverage{}
 	for name, coverage := range reported {
 		applications[usage.StoredName(name)] = coverage
 	}
-	return applications, isComplete
+	return applications, gaps
 }
 
 // withTokens names the part of an application that uses some tokens, as in "server with token billing".
@@ -58,11 +59,8 @@ func withTokens(application string, tokens []string) string {
 }
 
 func (rollouts Rollouts) readTraffic(ctx context.Context, env *fsm.Environment, key string) flagTraffic {
-	counting, isComplete := rollouts.countingApplications(ctx, model.Scope{Tenant: env.Tenant(), Environment: env.Key()}, key)
-	t := flagTraffic{countsRequests: len(counting) > 0}
-	if !isComplete {
-		t.possible = []string{fmt.Sprintf("applications and tokens beyond the limit of %d in a day", clients.MaxTokenUses)}
-	}
+	counting, gaps := rollouts.countingApplications(ctx, model.Scope{Tenant: env.Tenant(), Environment: env.Key()}, key)
+	t := flagTraffic{countsRequests: len(counting) > 0, gaps: gaps}
 	flag, ok := env.Flag(key)
 	if !ok || rollouts.usage == nil { // a change request can create the flag
 		return t
@@ -70,6 +68,9 @@ func (rollouts Rollouts) readTraffic(ctx context.Context, env *fsm.Environment, 
 	counts, period := rollouts.usage.Get(ctx, env, flag, day, time.Minute), day
 	if intervals := counts.GetIntervals(); len(intervals) > 0 {
 		period = max(time.Since(intervals[0].GetStart().AsTime()), time.Minute)
+	}
+	for _, gap := range counts.GetCoverage().GetGaps() {
+		t.gaps = append(t.gaps, gap.GetMessage())
 	}
 	for _, a := range counts.GetFlag().GetApplications() {
 		name, coverage := a.GetApplication(), counting[a.GetApplication()]
@@ -152,6 +153,7 @@ func (rollouts Rollouts) addOverview(
 	warnIf(check != nil && t.countsRequests && len(t.counting)+len(t.starting)+len(t.ambiguous) == 0 && len(t.other) > 0,
 		"no application of %s counts requests, so the rollout will wait; add the SDK's middleware, or use other metrics or --no-analysis%s",
 		r.Flag, warnings.ChangeOptionIn(env))
+	warnIf(check != nil && len(t.gaps) > 0, "%s", t.describeGaps())
 	if earlier := lastCompletion(env, r); earlier != nil && earlier.Plan().Target.Equal(c.Plan.Target) {
 		out.Warnings = append(out.Warnings, fmt.Sprintf("rollout %s has released this before, and a later edit reverted it; "+
 			"to see why: hoist flag history %s -e %s", earlier.ID, r.Flag, env.Key()))
@@ -161,8 +163,8 @@ func (rollouts Rollouts) addOverview(
 	}
 }
 
-// uncheckedWarnings lists the applications of a rollout if its request check misses any. A retry needs that, because it usually follows a
-// deployment, and has no overview.
+// uncheckedWarnings lists the applications of a rollout if its request check may miss any. A retry needs that, because it usually follows
+// a deployment, and has no overview.
 func (rollouts Rollouts) uncheckedWarnings(ctx context.Context, scope model.Scope, id string) problem.List {
 	env, ok := rollouts.store.State().Environment(scope.Tenant, scope.Environment)
 	if !ok {
@@ -173,11 +175,15 @@ func (rollouts Rollouts) uncheckedWarnings(ctx context.Context, scope model.Scop
 		return nil
 	}
 	t := rollouts.readTraffic(ctx, env, r.Flag)
-	if len(t.other)+len(t.ambiguous)+len(t.possible) == 0 {
-		return nil
+	var list problem.List
+	if len(t.other)+len(t.ambiguous)+len(t.possible) > 0 {
+		warning := problem.New(problem.PartialData, "not all applications are checked: %s", t.describe(requestCheckOf(r.Plan())))
+		list = append(list, warning.About(model.ObjectRollout, r.ID))
 	}
-	warning := problem.New(problem.PartialData, "not all applications are checked: %s", t.describe(requestCheckOf(r.Plan())))
-	return problem.List{warning.About(model.ObjectRollout, r.ID)}
+	if len(t.gaps) > 0 {
+		list = append(list, problem.New(problem.PartialData, "%s", t.describeGaps()).About(model.ObjectRollout, r.ID))
+	}
+	return list
 }
 
 // lastCompletion returns the other rollout that last completed on the default or rule of r, or nil.
@@ -250,4 +256,8 @@ func (t flagTraffic) describe(check *model.Requests) string {
 	add(t.starting, "just connected, counts requests")
 	add(t.possible, "unchecked: may evaluate the flag")
 	return cmp.Or(strings.Join(parts, "; "), "none in the last day")
+}
+
+func (t flagTraffic) describeGaps() string {
+	return "the list of applications may be incomplete: " + warnings.JoinFirst(t.gaps, 1)
 }

@@ -55,18 +55,24 @@ type tally struct {
 // HeaderApplication is the request header in which a caller names its application.
 const HeaderApplication = "Hoist-Application"
 
-// ApplicationOf returns the application of a request: the one in its header, or else the name of its token. token is nil if authentication
-// is disabled. A client token is public, so its requests cannot choose a name. The name may point into the request's buffer.
+// ApplicationOf returns the application of a request: its ChosenName, or else the name of its token. token is nil if authentication is
+// disabled. The name may point into the request's buffer.
 func ApplicationOf(token *fsm.Token, h http.Header) Application {
 	var a Application
 	if token != nil {
 		a = Application{cmp.Or(token.Name, token.ID), token.Kind == model.TokenClient}
 	}
-	if named := h[HeaderApplication]; len(named) > 0 && !a.ClientToken {
-		a.Name = cmp.Or(named[0], a.Name)
-	}
-	a.Name = EscapeName(a.Name)
+	a.Name = EscapeName(cmp.Or(ChosenName(token, h), a.Name))
 	return a
+}
+
+// ChosenName returns the application name in the header of a request, or "". A client token is public, so its requests cannot choose a
+// name. The name may point into the request's buffer.
+func ChosenName(token *fsm.Token, h http.Header) string {
+	if named := h[HeaderApplication]; len(named) > 0 && (token == nil || token.Kind != model.TokenClient) {
+		return named[0]
+	}
+	return ""
 }
 
 // EscapeName quotes an application name that could be taken for a built-in label: "(other)", "(unnamed)" or "NAME [client token]". It is

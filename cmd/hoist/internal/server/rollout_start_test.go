@@ -3,7 +3,10 @@ package server
 import (
 	"context"
 	"fmt"
+	"net/http"
+	"net/http/httptest"
 	"regexp"
+	"strings"
 	"testing"
 	"time"
 
@@ -95,6 +98,54 @@ func TestRolloutStart_NamesATokenWhoseProcessesDoNotCount(t *testing.T) {
 		c.startProcess("server", false)
 		c.requireApplications(shop, "server (checked)")
 	})
+}
+
+// postAs sends a request with the current token and the name of an application.
+func (c *canary) postAs(application, path, body string) {
+	request, response := httptest.NewRequest(http.MethodPost, "http://localhost"+path, strings.NewReader(body)), httptest.NewRecorder()
+	request.Header = http.Header{
+		"Authorization": {"Bearer " + c.serverToken}, "Content-Type": {"application/json"}, "Hoist-Application": {application},
+	}
+	c.api.ServeHTTP(response, request)
+	require.Equal(c.t, http.StatusOK, response.Code, response.Body.String())
+}
+
+func TestRolloutStart_NamesATokenThatEvaluatesRemotely(t *testing.T) {
+	for path, body := range map[string]string{
+		"/ofrep/v1/evaluate/flags/checkout":            `{"context":{"targetingKey":"ann"}}`,
+		"/ofrep/v1/evaluate/flags":                     `{"context":{"targetingKey":"ann"}}`,
+		"/hoist.v1.EvaluationService/Evaluate":         `{"key":"checkout"}`,
+		"/hoist.v1.EvaluationService/EvaluateAll":      `{}`,
+		"/flagd.evaluation.v1.Service/ResolveBoolean":  `{"flagKey":"checkout"}`,
+		"/flagd.sync.v1.FlagSyncService/FetchAllFlags": `{}`,
+	} {
+		t.Run(path, func(t *testing.T) {
+			withCanary(t, func(c *canary) {
+				c.useNewToken("shop")
+				shop, _ := c.startProcess("server", false)
+				c.useNewToken("cron")
+				c.postAs("server", path, body)
+				c.requireApplications(shop, "server with token shop (checked); server with token cron (unchecked")
+			})
+		})
+	}
+}
+
+func TestRolloutStart_WarnsThatApplicationsMayBeMissing(t *testing.T) {
+	for jobs, reason := range map[int]string{500: "some applications are listed as (other)", 1000: "more than 1000 combinations"} {
+		withCanary(t, func(c *canary) {
+			shop, _ := c.startProcess("server", false)
+			c.runCheckouts(shop, 7, 10*time.Second)
+			require.NotContains(c.t, c.mustRun("rollout start checkout --dry-run"), "incomplete")
+			for i := range jobs {
+				c.postAs(fmt.Sprint("job-", i), "/ofrep/v1/evaluate/flags/checkout", `{"context":{"targetingKey":"ann"}}`)
+			}
+			warning := "the list of applications may be incomplete: " + reason
+			require.Contains(c.t, c.mustRun("rollout start checkout"), warning)
+			c.mustRun("rollout abort checkout")
+			require.Contains(c.t, c.mustRun("rollout retry checkout"), warning)
+		})
+	}
 }
 
 // useEdgeWithAuth replaces the edge for further processes with one that checks their tokens.

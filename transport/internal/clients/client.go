@@ -89,7 +89,7 @@ func (c Client) Name() string {
 	} else if c.Address != "" {
 		name += " at " + c.Address
 	}
-	if c.Application == "" && c.Instance == "" && c.TokenName != "" {
+	if (c.Application == "" || c.remote()) && c.Instance == "" && c.TokenName != "" {
 		name += " with token " + c.TokenName
 	}
 	if c.Via != "" {

@@ -35,16 +35,17 @@ func (d *Directory) CountingApplications(
 			gaps = append(gaps, "server "+name+" runs an older release, which forgets the processes that have ended")
 		}
 	}
-	recent, applications := v.clients, map[string]Coverage{}
+	recent, access := v.clients, d.accessTo(scope, flag)
+	applications = map[string]Coverage{}
 	for _, s := range recent {
-		if tokenUseOf(s) == excessUse {
-			gaps = append(gaps, fmt.Sprintf("more than %d combinations of an application and a token were used in a day", maxTokenUses))
-		} else if s.GetCountsRequests() {
+		if gap := gapOf(tokenUseOf(s), access); gap != "" {
+			gaps = append(gaps, gap)
+		}
+		if s.GetCountsRequests() && tokenUseOf(s) != excessUse {
 			applications[applicationOf(s)] = Coverage{}
 		}
 	}
 	slices.Sort(gaps)
-	access := d.accessTo(scope, flag)
 	for use, state := range summarizeUses(recent, d.gather(ctx, query{Scope: scope}).clients, access) {
 		if c, ok := applications[use.application]; ok {
 			c.add(use.token, state.isCounted(), access)
@@ -52,6 +53,21 @@ func (d *Directory) CountingApplications(
 		}
 	}
 	return applications, slices.Compact(gaps)
+}
+
+const lostUsesGap = "less than a day ago, a server was upgraded or restored without its list of the processes that had run"
+
+// gapOf returns why a use can stand for the token of any application, or "".
+func gapOf(use tokenUse, access flagAccess) string {
+	switch {
+	case use == excessUse:
+		return fmt.Sprintf("more than %d combinations of an application and a token were used in a day", maxTokenUses)
+	case use == lostUse:
+		return lostUsesGap
+	case use.token.id == "" && use.application == use.token.name && slices.ContainsFunc(access.validTokens(use.token), access.inScope):
+		return "an older server or edge does not report which application uses token " + use.token.name
+	}
+	return ""
 }
 
 // useState is what the processes of one use of a token show about counting.

@@ -59,11 +59,12 @@ func NewDirectory(registry *Registry, cluster peers.Cluster, roster *peers.Roste
 	return d
 }
 
-// MarkIncomplete makes the view partial until all clients have had time to report, as after a crash of this server.
+// MarkIncomplete makes the view partial until all clients have had time to report, as after a crash of this server. The uses
+// of tokens are partial for a day.
 func (d *Directory) MarkIncomplete() {
 	d.registry.mu.Lock()
 	defer d.registry.mu.Unlock()
-	d.registry.lostAt = time.Now()
+	d.registry.lostAt, d.registry.usesLostAt = time.Now(), time.Now()
 }
 
 func (r *Registry) lostTime() time.Time {
@@ -106,6 +107,9 @@ func (d *Directory) serveQuery(_ context.Context, request []byte) ([]byte, error
 			report.Downstream = e.edges()
 		case q.ByApplication:
 			report.Downstream = e.recentTokenUses()
+			if lostAt := d.registry.usesLostTime(); time.Since(lostAt) <= tokenUseRetention {
+				report.Downstream = append(report.Downstream, lostUse.status(false, lostAt))
+			}
 		case q.OnlyCounting:
 			report.Downstream = e.countingClients()
 		case q.LostWithin > 0:

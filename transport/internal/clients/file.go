@@ -1,6 +1,7 @@
 package clients
 
 import (
+	"cmp"
 	"encoding/json"
 	"errors"
 	"io"
@@ -14,13 +15,14 @@ import (
 	"github.com/hoistflags/hoist/transport/sealed"
 )
 
-// savedRegistry is the content of a server's file. While the server runs, the file holds only Copies and Uses, which reveals a crash.
+// savedRegistry is the content of a server's file. While the server runs, the file holds only a copySet, which reveals a crash.
 type savedRegistry struct {
 	StoppedAt    time.Time          `json:"stoppedAt,omitzero"`
 	LostAt       time.Time          `json:"lostAt,omitzero"`
 	Environments []savedEnvironment `json:"environments,omitempty"`
 	Copies       []clientCopy       `json:"copies,omitempty"`
 	Uses         []useCopy          `json:"uses,omitempty"`
+	UsesLostAt   *time.Time         `json:"usesLostAt"` // nil in the file of a release that saves no uses
 }
 
 type savedEnvironment struct {
@@ -34,6 +36,9 @@ func (r *Registry) Load(path string) error {
 	err := r.read(path)
 	if errors.Is(err, fs.ErrNotExist) { // a new server, or one that ran a release to which no client reported
 		err = nil
+	}
+	if err != nil {
+		r.usesLostAt = time.Now()
 	}
 	copies, copyErr := r.copies()
 	if err = errors.Join(err, copyErr, writeFile(path, copies.asSaved())); err != nil {
@@ -55,6 +60,7 @@ func (r *Registry) read(path string) error {
 	if saved.StoppedAt.IsZero() {
 		r.lostAt = time.Now()
 	}
+	r.usesLostAt = *cmp.Or(saved.UsesLostAt, new(time.Now()))
 	for _, c := range saved.Uses {
 		r.mergeUseCopy(c)
 	}

@@ -32,6 +32,7 @@ type Registry struct {
 	mu           sync.Mutex
 	environments map[model.Scope]*Environment
 	lostAt       time.Time // when the server lost its clients in a crash, or took over those of another cluster in a restore
+	usesLostAt   time.Time // when it began without the earlier uses of tokens: at such a restore, or with an older or damaged file
 
 	dueOnce sync.Once
 	due     chan struct{} // see copiesDue

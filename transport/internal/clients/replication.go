@@ -44,19 +44,23 @@ type copyKey struct {
 
 // copySet is the replicated part of a registry.
 type copySet struct {
-	clients map[copyKey]clientCopy
-	uses    map[useCopyKey]useCopy
+	clients    map[copyKey]clientCopy
+	uses       map[useCopyKey]useCopy
+	usesLostAt time.Time // only for the file
 }
 
 // differsFrom reports whether the sets differ in more than a periodic refresh would renew.
 func (c copySet) differsFrom(other copySet) bool {
-	return !maps.EqualFunc(c.clients, other.clients, func(_, _ clientCopy) bool { return true }) ||
+	return !c.usesLostAt.Equal(other.usesLostAt) ||
+		!maps.EqualFunc(c.clients, other.clients, func(_, _ clientCopy) bool { return true }) ||
 		!maps.EqualFunc(c.uses, other.uses, func(a, b useCopy) bool { return a.History.summary() == b.History.summary() })
 }
 
 // asSaved returns the file of a running server.
 func (c copySet) asSaved() savedRegistry {
-	return savedRegistry{Copies: slices.Collect(maps.Values(c.clients)), Uses: slices.Collect(maps.Values(c.uses))}
+	return savedRegistry{
+		Copies: slices.Collect(maps.Values(c.clients)), Uses: slices.Collect(maps.Values(c.uses)), UsesLostAt: &c.usesLostAt,
+	}
 }
 
 // Replicate copies clients to the other servers, and to the file at path unless that is empty, until ctx ends. It passes errors to warn,
@@ -119,7 +123,7 @@ func (d *Directory) serveCopies(_ context.Context, request []byte) ([]byte, erro
 
 // copies returns what to replicate.
 func (r *Registry) copies() (copySet, error) {
-	copies := copySet{map[copyKey]clientCopy{}, map[useCopyKey]useCopy{}}
+	copies := copySet{map[copyKey]clientCopy{}, map[useCopyKey]useCopy{}, r.usesLostTime()}
 	for scope, e := range r.all() {
 		if err := e.addCopies(scope, copies.clients); err != nil {
 			return copySet{}, err

@@ -25,8 +25,11 @@ type tokenUse struct {
 	token       tokenRef
 }
 
-// excessUse stands for all uses beyond maxTokenUses. No client can report its name, which is not printable.
-var excessUse = tokenUse{application: "\x00"}
+// Placeholders for unknown uses. No client can report their names, which are not printable.
+var (
+	excessUse = tokenUse{application: "\x00excess"} // the uses beyond maxTokenUses
+	lostUse   = tokenUse{application: "\x00lost"}   // the uses before Registry.usesLostAt
+)
 
 func tokenUseOf(s *hoistv1.ClientStatus) tokenUse {
 	return tokenUse{applicationOf(s), tokenRefOf(s)}
@@ -102,8 +105,22 @@ func (e *Environment) mergeTokenUse(use tokenUse, other useHistory) {
 	}
 }
 
-// recentTokenUses returns a status for each recent use of a token with counting, and for each without. Its AgeMs is the time since the
-// newest recorded start, or centuries if there is none.
+// status returns the message in which a server reports a use. Its AgeMs is the time since started, or centuries if that is zero.
+func (use tokenUse) status(counts bool, started time.Time) *hoistv1.ClientStatus {
+	session := deriveSession(use.application, use.token.id, use.token.name, strconv.FormatBool(counts))
+	return &hoistv1.ClientStatus{
+		Client:  &hoistv1.ClientInfo{Session: session, Application: use.application},
+		TokenId: use.token.id, TokenName: use.token.name, CountsRequests: counts, AgeMs: time.Since(started).Milliseconds(),
+	}
+}
+
+func (r *Registry) usesLostTime() time.Time {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	return r.usesLostAt
+}
+
+// recentTokenUses returns a status for each recent use of a token with counting, and for each without.
 func (e *Environment) recentTokenUses() (list []*hoistv1.ClientStatus) {
 	e.mu.Lock()
 	defer e.mu.Unlock()
@@ -112,11 +129,7 @@ func (e *Environment) recentTokenUses() (list []*hoistv1.ClientStatus) {
 			if !times.isRecent() {
 				continue
 			}
-			session := deriveSession(use.application, use.token.id, use.token.name, strconv.FormatBool(counts))
-			list = append(list, &hoistv1.ClientStatus{
-				Client:  &hoistv1.ClientInfo{Session: session, Application: use.application},
-				TokenId: use.token.id, TokenName: use.token.name, CountsRequests: counts, AgeMs: time.Since(times.Started).Milliseconds(),
-			})
+			list = append(list, use.status(counts, times.Started))
 		}
 	}
 	return list

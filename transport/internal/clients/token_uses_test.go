@@ -3,6 +3,7 @@ package clients
 import (
 	"context"
 	"fmt"
+	"io"
 	"path/filepath"
 	"sync"
 	"testing"
@@ -15,6 +16,7 @@ import (
 	"github.com/hoistflags/hoist/fsm/model"
 	hoistv1 "github.com/hoistflags/hoist/transport/api/hoist/v1"
 	"github.com/hoistflags/hoist/transport/internal/peers"
+	"github.com/hoistflags/hoist/transport/sealed"
 )
 
 var (
@@ -76,6 +78,11 @@ func (s *testServer) report(token *fsm.Token, session string, status *hoistv1.Cl
 func (s *testServer) coverage() Coverage {
 	applications, _ := s.directory.CountingApplications(s.t.Context(), model.Scope{}, "checkout")
 	return applications["server"]
+}
+
+func (s *testServer) gaps() []string {
+	_, gaps := s.directory.CountingApplications(s.t.Context(), model.Scope{}, "checkout")
+	return gaps
 }
 
 // forEachOutage runs a test for each way to lose a server's memory. outage returns the server that responds afterwards.
@@ -155,22 +162,18 @@ func TestCountingApplications_KeepsIdleForkingWorkerCountedDespiteOutage(t *test
 
 func TestCountingApplications_ReportsUsesBeyondTheLimit(t *testing.T) {
 	forEachOutage(t, func(t *testing.T, s *testServer, outage func() *testServer) {
-		isComplete := func() bool {
-			_, gaps := s.directory.CountingApplications(t.Context(), model.Scope{}, "checkout")
-			return len(gaps) == 0
-		}
 		for i := range maxTokenUses {
 			s.registry.Environment(model.Scope{}).Polled(Caller{Token: webToken}, &hoistv1.ClientInfo{Application: fmt.Sprint("app-", i)})
 		}
-		require.True(t, isComplete())
+		require.Empty(t, s.gaps())
 		s.report(cronToken, "job", &hoistv1.ClientStatus{Closing: true})
-		require.False(t, isComplete())
+		require.Len(t, s.gaps(), 1)
 		s = outage()
-		require.False(t, isComplete())
+		require.Len(t, s.gaps(), 1)
 		s.crash()
 		time.Sleep(tokenUseRetention + time.Second)
 		s = s.cluster.start(t, s.path)
-		require.True(t, isComplete())
+		require.Empty(t, s.gaps())
 	})
 }
 
@@ -183,7 +186,51 @@ func TestCountingApplications_ReportsAnOlderServerButNotOneThatIsDown(t *testing
 		older.HandleQuery(queryTopic, s.directory.serveQuery)
 		c.servers.Store("older", older)
 		c.servers.Store("down", new(testServer))
-		_, gaps := s.directory.CountingApplications(t.Context(), model.Scope{}, "checkout")
-		require.Equal(t, []string{"server older runs an older release, which forgets the processes that have ended"}, gaps)
+		require.Equal(t, []string{"server older runs an older release, which forgets the processes that have ended"}, s.gaps())
 	})
+}
+
+func TestCountingApplications_ReportsLostUsesForADay(t *testing.T) {
+	for name, lose := range map[string]func(s *testServer){
+		"restore of another cluster": func(s *testServer) {
+			s.directory.MarkIncomplete()
+			time.Sleep(peers.PollInterval)
+			s.crash()
+		},
+		"file of an older release": func(s *testServer) {
+			s.crash()
+			require.NoError(s.t, sealed.Write(s.path, func(w io.Writer) error {
+				_, err := io.WriteString(w, `{"stoppedAt":"2000-01-01T00:00:00Z"}`)
+				return err
+			}))
+			s.cluster.start(s.t, s.path).crash()
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			path := filepath.Join(t.TempDir(), "a")
+			synctest.Test(t, func(t *testing.T) {
+				var c testCluster
+				lose(c.start(t, path))
+				s := c.start(t, path)
+				defer s.crash()
+				require.Equal(t, []string{lostUsesGap}, s.gaps())
+				time.Sleep(tokenUseRetention + time.Second)
+				require.Empty(t, s.gaps())
+			})
+		})
+	}
+}
+
+// An older edge relays a remote caller with the name of its token only.
+func TestCountingApplications_ReportsUnnamedCallersBehindAnOlderEdge(t *testing.T) {
+	s := &testServer{t: t}
+	s.directory = newDirectoryWithTokens(&s.registry, &peers.Local{}, cronToken)
+	relay := func(tokenID string) []string {
+		require.NoError(t, s.registry.Environment(model.Scope{}).Report(Caller{}, &hoistv1.ReportUseRequest{
+			Downstream: []*hoistv1.ClientStatus{{Client: &hoistv1.ClientInfo{Session: "s" + tokenID}, TokenId: tokenID, TokenName: "cron"}},
+		}))
+		return s.gaps()
+	}
+	require.Empty(t, relay(cronToken.ID))
+	require.Equal(t, []string{"an older server or edge does not report which application uses token cron"}, relay(""))
 }

@@ -12,6 +12,7 @@ import (
 	"github.com/hoistflags/hoist/fsm/model"
 	"github.com/hoistflags/hoist/internal/explain/sentence"
 	"github.com/hoistflags/hoist/internal/leader/requesthealth"
+	"github.com/hoistflags/hoist/internal/replay/message"
 	hoistv1 "github.com/hoistflags/hoist/transport/api/hoist/v1"
 	"github.com/hoistflags/hoist/transport/internal/clients"
 	"github.com/hoistflags/hoist/transport/internal/problem"
@@ -153,7 +154,9 @@ func (rollouts Rollouts) addOverview(
 	warnIf(check != nil && t.countsRequests && len(t.counting)+len(t.starting)+len(t.ambiguous) == 0 && len(t.other) > 0,
 		"no application of %s counts requests, so the rollout will wait; add the SDK's middleware, or use other metrics or --no-analysis%s",
 		r.Flag, warnings.ChangeOptionIn(env))
-	warnIf(check != nil && len(t.gaps) > 0, "%s", t.describeGaps())
+	if check != nil && len(t.gaps) > 0 {
+		out.Warnings = append(out.Warnings, t.describeGaps())
+	}
 	if earlier := lastCompletion(env, r); earlier != nil && earlier.Plan().Target.Equal(c.Plan.Target) {
 		out.Warnings = append(out.Warnings, fmt.Sprintf("rollout %s has released this before, and a later edit reverted it; "+
 			"to see why: hoist flag history %s -e %s", earlier.ID, r.Flag, env.Key()))
@@ -259,5 +262,9 @@ func (t flagTraffic) describe(check *model.Requests) string {
 }
 
 func (t flagTraffic) describeGaps() string {
-	return "the list of applications may be incomplete: " + warnings.JoinFirst(t.gaps, 1)
+	text := "the list of applications may be incomplete: " + t.gaps[0]
+	if more := len(t.gaps) - 1; more > 0 {
+		text += " (and " + message.Counted(more, "other reason") + ")"
+	}
+	return text
 }

@@ -227,6 +227,40 @@ func TestGuardRevert_OfSecondBadWriteSkipsTheFirst(t *testing.T) {
 	assert.Equal(t, "30s", n.servedTimeout())
 }
 
+// The guard of an undone write retains no definitions, so a later revert cannot skip that write.
+func TestGuardRevert_RestoresNoUndoneWriteThatFailedBesideAnother(t *testing.T) {
+	for name, values := range map[string][]string{
+		"the other write is older": {"1ms", "30s", "2ms", "30s"},
+		"the other write is newer": {"2ms", "1ms", "30s"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			n := nodeWithGuardTemplateAndFlagsAB(t)
+			n.mustApply(timeoutCommand(t, "30s", ""))
+			guards := map[string]string{}
+			for i, value := range values {
+				write := timeoutCommand(t, value, "")
+				switch {
+				case value == "1ms": // the second object keeps this write from counting as undone
+					guards[value] = n.applyWithOneMinuteGuard(devBatch(write, editDescriptionCommand(t, "a", "1")))
+				case value == "2ms" || i == len(values)-1:
+					guards[value] = n.applyWithOneMinuteGuard(write)
+				default:
+					n.mustApply(write)
+				}
+			}
+			n.measureGuard(guards["2ms"], model.VerdictFailed)
+			n.measureGuard(guards["1ms"], model.VerdictFailed)
+			n.now += 36_000
+			require.False(t, n.reloadAndEndGuard(guards["2ms"]).Retained)
+			require.True(t, n.reloadAndEndGuard(guards["1ms"]).Retained)
+
+			g := n.failGuard(guards["30s"])
+			assert.Equal(t, "30s", n.servedTimeout())
+			assert.Equal(t, "flag timeout: its earlier definition has failed guard "+guards["2ms"], g.Conflict)
+		})
+	}
+}
+
 func TestEndGuard_RejectsOutdatedVerdict(t *testing.T) {
 	n := nodeWithGuardTemplateAndFlagsAB(t)
 	n.mustApply(timeoutCommand(t, "30s", ""))

@@ -65,7 +65,7 @@ func gapOf(use tokenUse, access flagAccess) string {
 	case use == lostUse:
 		return lostUsesGap
 	case use.token.id == "" && use.application == use.token.name && slices.ContainsFunc(access.validTokens(use.token), access.inScope):
-		return "an older server or edge does not report which application uses token " + use.token.name
+		return "less than a day ago, an older server or edge did not report which application used token " + use.token.name
 	}
 	return ""
 }

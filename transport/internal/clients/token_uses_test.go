@@ -232,5 +232,5 @@ func TestCountingApplications_ReportsUnnamedCallersBehindAnOlderEdge(t *testing.
 		return s.gaps()
 	}
 	require.Empty(t, relay(cronToken.ID))
-	require.Equal(t, []string{"an older server or edge does not report which application uses token cron"}, relay(""))
+	require.Equal(t, []string{"less than a day ago, an older server or edge did not report which application used token cron"}, relay(""))
 }

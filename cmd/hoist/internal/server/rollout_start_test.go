@@ -141,7 +141,7 @@ func TestRolloutStart_WarnsThatApplicationsMayBeMissing(t *testing.T) {
 				c.postAs(fmt.Sprint("job-", i), "/ofrep/v1/evaluate/flags/checkout", `{"context":{"targetingKey":"ann"}}`)
 			}
 			warning := "the list of applications may be incomplete: " + reason
-			require.Contains(c.t, c.mustRun("rollout start checkout"), warning)
+			require.Contains(c.t, c.mustRun("rollout start checkout"), "warning: "+warning)
 			c.mustRun("rollout abort checkout")
 			require.Contains(c.t, c.mustRun("rollout retry checkout"), warning)
 		})

@@ -158,11 +158,15 @@ func reportStart(
 		a.Notef("metrics:      %s", o.GetMetrics())
 		a.Notef("applications: %s", o.GetApplications())
 	}
-	if started.GetReceipt().GetDryRun() {
-		return reportDryRun(a, started)
+	isDryRun := started.GetReceipt().GetDryRun()
+	if isDryRun {
+		showProbes(a, started.GetProbes())
 	}
 	for _, warning := range started.GetWarnings() {
-		a.Notef("note: %s", warning)
+		a.Notef("warning: %s", warning)
+	}
+	if isDryRun {
+		return reportDryRun(a, started)
 	}
 	if w.wait && started.GetReceipt().GetChangeId() != "" {
 		if err := awaitStart(ctx, a, n, w, request, started); err != nil {
@@ -240,12 +244,11 @@ func printServedSummary(a *command.App, request *hoistv1.StartRolloutRequest) er
 	return printSummary(a, summary)
 }
 
-// reportDryRun shows the result of each query. A query that does not pass is a warning and not an error, because a candidate without users
-// has no data yet.
-func reportDryRun(a *command.App, started *hoistv1.StartRolloutResponse) error {
-	if a.Output == "table" && len(started.GetProbes()) > 0 {
+// showProbes shows the result of each query.
+func showProbes(a *command.App, probes []*hoistv1.RolloutProbe) {
+	if a.Output == "table" && len(probes) > 0 {
 		var rows [][]string
-		for _, p := range started.GetProbes() {
+		for _, p := range probes {
 			if p.GetValue() == "" || p.GetVerdict() == string(model.VerdictNoData) {
 				p.Value, p.Result = "-", nil
 			}
@@ -253,9 +256,11 @@ func reportDryRun(a *command.App, started *hoistv1.StartRolloutResponse) error {
 		}
 		output.Table(a.Stdout, []string{"NAME", "VERDICT", "VALUE", "QUERY"}, rows)
 	}
-	for _, warning := range started.GetWarnings() {
-		a.Notef("warning: %s", warning)
-	}
+}
+
+// reportDryRun reports that a plan is valid. A query that does not pass is a warning and not an error, because a candidate without users
+// has no data yet.
+func reportDryRun(a *command.App, started *hoistv1.StartRolloutResponse) error {
 	if a.Output != "table" {
 		return a.ShowMessage(started)
 	}

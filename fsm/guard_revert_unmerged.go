@@ -28,7 +28,7 @@ func (d guardDraft) revertObject(c Command, g *storedGuard, m *undoImage) error 
 	if v := d.before.laterWrite(g, m); v != nil {
 		return d.revertConflict(t, textf("it was changed again at revision %d", v.Revision))
 	}
-	if earlier := d.before.failedMeanwhile(g, m); earlier != nil {
+	if earlier := d.before.failedMeanwhile(g, m.originRevision()); earlier != nil {
 		return d.revertConflict(t, textf("its earlier definition has failed guard %s", earlier.ID))
 	}
 	return d.restoreObject(c, g, m)

@@ -1,7 +1,6 @@
 package fsm
 
 import (
-	"cmp"
 	"slices"
 
 	"github.com/hoistflags/hoist/fsm/model"
@@ -132,7 +131,7 @@ func (f *noticeFinder) addAction(move TransitionChange) {
 	switch {
 	case change.detail != nil && (move.Move == ChangeActionRollback || change.Reverts != ""):
 		for _, m := range change.detail.images {
-			f.addUndo(m.kind, m.key, m.record(), cmp.Or(m.origin, &definitionOrigin{}).revision)
+			f.addUndo(m.kind, m.key, m.record(), m.originRevision())
 		}
 	case change.Kind != ChangePromotion:
 		if f.addCommands(change.Commands()); len(f.notices) > 0 { // a later write may have postponed those dates

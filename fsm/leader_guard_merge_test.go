@@ -261,6 +261,43 @@ func TestGuardRevert_RestoresNoUndoneWriteThatFailedBesideAnother(t *testing.T) 
 	}
 }
 
+func TestGuardRevert_RestoresNoUndoneWriteAfterAnUnrelatedEdit(t *testing.T) {
+	for name, description := range map[string]struct{ between, after string }{
+		"between the writes": {between: "edited"},
+		"after both writes":  {after: "edited"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			n := nodeWithGuardTemplateAndFlagsAB(t)
+			n.mustApply(timeoutCommand(t, "30s", ""))
+			first := n.applyWithOneMinuteGuard(timeoutCommand(t, "1ms", ""))
+			n.mustApply(timeoutCommand(t, "1ms", description.between))
+			second := n.applyWithOneMinuteGuard(timeoutCommand(t, "30s", ""))
+			n.measureGuard(first, model.VerdictFailed)
+			n.now += 36_000
+			require.False(t, n.reloadAndEndGuard(first).Retained)
+			n.mustApply(timeoutCommand(t, "30s", description.after))
+
+			g := n.failGuard(second)
+			assert.Equal(t, "30s", n.servedTimeout())
+			assert.Equal(t, "flag timeout: its earlier definition has failed guard "+first, g.Conflict)
+		})
+	}
+}
+
+func TestGuardRevert_IgnoresUndoneWriteToAnotherObject(t *testing.T) {
+	n := nodeWithGuardTemplateAndFlagsAB(t)
+	n.mustApply(timeoutCommand(t, "30s", ""))
+	first := n.applyWithOneMinuteGuard(putFlagCommand(t, flagServingOff("a")))
+	second := n.applyWithOneMinuteGuard(timeoutCommand(t, "1ms", ""))
+	n.measureGuard(first, model.VerdictFailed)
+	n.mustApply(putFlagCommand(t, flagServingOn("a", "")))
+	n.now += 36_000
+	require.False(t, n.reloadAndEndGuard(first).Retained)
+
+	assert.Equal(t, model.GuardReverted, n.failGuard(second).Status)
+	assert.Equal(t, "30s", n.servedTimeout())
+}
+
 func TestEndGuard_RejectsOutdatedVerdict(t *testing.T) {
 	n := nodeWithGuardTemplateAndFlagsAB(t)
 	n.mustApply(timeoutCommand(t, "30s", ""))

@@ -280,6 +280,8 @@ func TestGuardRevert_RestoresNoUndoneWriteAfterAnUnrelatedEdit(t *testing.T) {
 			g := n.failGuard(second)
 			assert.Equal(t, "30s", n.servedTimeout())
 			assert.Equal(t, "flag timeout: its earlier definition has failed guard "+first, g.Conflict)
+			_, command := guardrule.NextCommand(n.store.State(), n.devEnv(), g)
+			assert.Equal(t, "hoist guard accept "+second, command)
 		})
 	}
 }

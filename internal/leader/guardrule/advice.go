@@ -37,6 +37,8 @@ func NextCommand(state *fsm.State, env *fsm.Environment, g *model.Guard) (purpos
 		return purpose + ", unless it is a repair or the failure has another cause", command
 	case g.Settled() || g.Status == model.GuardRunning || IsOutdated(env, g):
 		return "", ""
+	case g.Status == model.GuardConflict && undoesFailedWrite(env, g):
+		return "to keep the write, because reverting it would restore one that has also failed", "hoist guard accept " + g.ID
 	case g.Status == model.GuardConflict, g.FailingAndLive() && !g.Mitigation && !mayBeEarlierIncident(g):
 		return undoCommand(state, env, g)
 	case g.FailingAndLive() && !g.Mitigation && g.Restarted: // measuring once more would give the same result
@@ -111,6 +113,13 @@ func writeOptions(state *fsm.State, env *fsm.Environment, title string) string {
 		return fmt.Sprintf(" -e %s --change %q", env.Key(), title)
 	}
 	return " -e " + env.Key()
+}
+
+// undoesFailedWrite reports whether an object of a guard has returned to its definition from before an earlier write that has failed.
+func undoesFailedWrite(env *fsm.Environment, g *model.Guard) bool {
+	return slices.ContainsFunc(env.Guards(), func(other *model.Guard) bool {
+		return other.Failed > 0 && other.Undone && !other.Retained && endedDuring(other, g)
+	})
 }
 
 func isStillWorse(m model.GuardMetric) bool { return m.Worsened && !hasImproved(&m) }

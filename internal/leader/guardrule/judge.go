@@ -201,10 +201,13 @@ func hasImproved(m *model.GuardMetric) bool {
 
 // replacesFailedWrite reports whether an earlier write to one of a guard's objects has failed while the guard was running.
 func replacesFailedWrite(env *fsm.Environment, g *model.Guard) bool {
-	return slices.ContainsFunc(env.Guards(), func(other *model.Guard) bool {
-		return other.Blamed && other.Revision < g.Revision && other.EndRevision > g.Revision &&
-			slices.ContainsFunc(other.Objects, func(object string) bool { return slices.Contains(g.Objects, object) })
-	})
+	return slices.ContainsFunc(env.Guards(), func(other *model.Guard) bool { return other.Blamed && endedDuring(other, g) })
+}
+
+// endedDuring reports whether other guarded an earlier write to one of the objects of g, and ended after the write of g.
+func endedDuring(other, g *model.Guard) bool {
+	return other.Revision < g.Revision && other.EndRevision > g.Revision &&
+		slices.ContainsFunc(other.Objects, func(object string) bool { return slices.Contains(g.Objects, object) })
 }
 
 // hasEvidence reports whether a reverted write is remembered as having failed. It is not if nothing is known of the time before it, or if

@@ -66,7 +66,7 @@ func (l *experimentList) markAccepted(metrics []model.MetricOutcomes) (changed b
 }
 
 func acceptedEventsLeaf(e *Environment) hashSum {
-	return newLeaf(leafAcceptedEvents, e.tenant, e.key).digest(digestOf(mustEncode(e.acceptedEvents))).sum()
+	return newLeaf(leafAcceptedEvents, e.tenant, e.key).sumWithJSON(e.acceptedEvents)
 }
 
 func (l *snapshotLoader) loadAcceptedEvents(r *recordReader) error {

@@ -171,7 +171,7 @@ func (d budgetDraft) storeMeasurement(c BudgetMeasured) error {
 }
 
 func budgetLeaf(e *Environment, b *budgetState) hashSum {
-	return newLeaf(leafBudget, e.tenant, e.key).digest(digestOf(mustEncode(b))).sum()
+	return newLeaf(leafBudget, e.tenant, e.key).sumWithJSON(b)
 }
 
 func (l *snapshotLoader) loadBudget(r *recordReader) error {

@@ -20,6 +20,7 @@ func requireSameState(t require.TestingT, want, got *fsm.State) {
 	require.Equal(t, want.Index(), got.Index())
 	require.Equal(t, want.DomainHash(), got.DomainHash())
 	require.Equal(t, want.FullHash(), got.FullHash())
+	require.Equal(t, want.Size(), got.Size())
 	require.Equal(t, want.Now(), got.Now())
 	require.Equal(t, want.EstablishedTerm(), got.EstablishedTerm())
 	require.Equal(t, want.Audit(0, 1<<20), got.Audit(0, 1<<20))

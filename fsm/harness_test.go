@@ -125,6 +125,9 @@ func (n *node) evaluateForUser1(key string, attributes ...evaluator.Attribute) e
 func (n *node) saveSnapshot() []byte {
 	var b bytes.Buffer
 	require.NoError(n.t, n.store.State().Save(&b))
+	if summary, err := fsm.SummarizeSnapshot(bytes.NewReader(b.Bytes()), n.index(), unlimitedMemory); err == nil {
+		require.Equal(n.t, n.store.State().Size(), summary.Size, "a restart would change the size")
+	}
 	return b.Bytes()
 }
 

@@ -36,25 +36,30 @@ func mustEncode(v any) []byte { return model.MustEncode(v) }
 //
 // Code that changes a stored object must remove the old leaf and add the new one. A missed update is detected when a snapshot is loaded,
 // because the records then do not hash to the value in the header.
-type hashSum [4]uint64
+type hashSum struct {
+	words [4]uint64
+	size  int64 // of the objects in bytes; it is no part of the hash, see State.Size
+}
 
 func (s *hashSum) add(one hashSum) {
 	var carry uint64
-	for i := range s {
-		s[i], carry = bits.Add64(s[i], one[i], carry)
+	for i := range s.words {
+		s.words[i], carry = bits.Add64(s.words[i], one.words[i], carry)
 	}
+	s.size += one.size
 }
 
 func (s *hashSum) remove(one hashSum) {
 	var borrow uint64
-	for i := range s {
-		s[i], borrow = bits.Sub64(s[i], one[i], borrow)
+	for i := range s.words {
+		s.words[i], borrow = bits.Sub64(s.words[i], one.words[i], borrow)
 	}
+	s.size -= one.size
 }
 
 func (s hashSum) hex() string {
 	var b [32]byte
-	for i, w := range s {
+	for i, w := range s.words {
 		binary.BigEndian.PutUint64(b[24-8*i:], w)
 	}
 	return hex.EncodeToString(b[:])
@@ -137,7 +142,13 @@ func (l hashLeaf) actor(a model.Actor) hashLeaf {
 
 func (l hashLeaf) sum() hashSum {
 	h := sha256.Sum256(l.input)
-	return hashSum{
+	return hashSum{words: [4]uint64{
 		binary.BigEndian.Uint64(h[24:]), binary.BigEndian.Uint64(h[16:]), binary.BigEndian.Uint64(h[8:]), binary.BigEndian.Uint64(h[:]),
-	}
+	}}
+}
+
+// sumWithJSON ends the leaf of an object that is hashed and weighed by its JSON.
+func (l hashLeaf) sumWithJSON(object any) hashSum {
+	record := mustEncode(object)
+	return l.digest(digestOf(record)).sum().withSize(structSize(record))
 }

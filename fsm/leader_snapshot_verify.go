@@ -17,7 +17,27 @@ const recordMemoryFactor = 8
 // Definitions that were last written at or before the revision loadedUpTo are known to compile, and are only hashed. reserve is called
 // with the estimated bytes of memory whenever that estimate grows. Its error ends the verification and is returned unchanged.
 func VerifySnapshot(r io.Reader, loadedUpTo uint64, reserve func(bytes int64) error) error {
+	_, err := SummarizeSnapshot(r, loadedUpTo, reserve)
+	return err
+}
+
+// SnapshotSummary holds what the methods of the same names return for the state in a snapshot.
+type SnapshotSummary struct {
+	Size       int64
+	DomainHash string
+}
+
+// SummarizeSnapshot is VerifySnapshot, and also describes the state.
+func SummarizeSnapshot(r io.Reader, loadedUpTo uint64, reserve func(bytes int64) error) (SnapshotSummary, error) {
 	v := &snapshotVerifier{snapshotLoader: newSnapshotLoader(r), loadedUpTo: loadedUpTo}
+	v.dropsItems = true
+	if err := v.verify(reserve); err != nil {
+		return SnapshotSummary{}, err
+	}
+	return SnapshotSummary{Size: v.state.Size(), DomainHash: v.state.DomainHash()}, nil
+}
+
+func (v *snapshotVerifier) verify(reserve func(bytes int64) error) error {
 	if err := v.readPreamble(); err != nil {
 		return fmt.Errorf("fsm: load: %w", err)
 	}

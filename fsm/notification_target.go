@@ -179,7 +179,7 @@ func (s *State) dropNotificationTarget(t *NotificationTarget) {
 func (t *NotificationTarget) digest() digest { return digestOf(mustEncode(t)) }
 
 func notificationTargetLeaf(t *NotificationTarget) hashSum {
-	return newLeaf(leafNotificationTarget, t.Tenant, t.Key).digest(t.digest()).sum()
+	return newLeaf(leafNotificationTarget, t.Tenant, t.Key).sumWithJSON(t)
 }
 
 func (n *notificationTable) saveNotificationTargets(w *snapshotWriter) {

@@ -147,7 +147,7 @@ func (d policyDraft) set(c SetPolicy) error {
 func policyDigest(p *model.Policy) digest { return digestOf(mustEncode(p)) }
 
 func policyLeaf(e *Environment) hashSum {
-	return newLeaf(leafPolicy, e.tenant, e.key).digest(policyDigest(e.policy)).sum()
+	return newLeaf(leafPolicy, e.tenant, e.key).sumWithJSON(e.policy)
 }
 
 // orderEnvironments reorders a tenant's environments. By default, an environment accepts promotions from the preceding one.

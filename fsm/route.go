@@ -289,7 +289,7 @@ func (d routeDraft) audit(c Command, key string, next *model.Route) {
 }
 
 func routeLeaf(e *Environment, r *model.Route) hashSum {
-	return newLeaf(leafRoute, e.tenant, e.key, r.Key).digest(digestOf(mustEncode(r))).sum()
+	return newLeaf(leafRoute, e.tenant, e.key, r.Key).sumWithJSON(r)
 }
 
 func (l *routeList) saveRoutes(w *snapshotWriter) {

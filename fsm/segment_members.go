@@ -221,6 +221,7 @@ type memberDelta struct {
 	previous   *itemVersion
 	baseBytes  int // size of the last full record in bytes
 	deltaBytes int // total size of the deltas since then, including this one
+	servedSize int // see itemVersion.servedSize
 }
 
 // maxMemberDeltas limits consecutive deltas, to bound the work of a reader. A full version is also written when the deltas together are
@@ -243,7 +244,8 @@ func (v *itemVersion) withDelta(e evaluator.MemberEdit) *itemVersion {
 
 // linkTo makes v a delta that is based on previous.
 func (v *itemVersion) linkTo(previous *itemVersion, r editRecord) {
-	v.delta = &memberDelta{editRecord: r, previous: previous, baseBytes: previous.fullSize(), deltaBytes: len(v.Record)}
+	v.delta = &memberDelta{editRecord: r, previous: previous, baseBytes: previous.fullSize(), deltaBytes: len(v.Record),
+		servedSize: previous.servedSize() + r.servedGrowth()}
 	if previous.delta != nil {
 		v.delta.deltaBytes += previous.delta.deltaBytes
 	}

@@ -224,6 +224,7 @@ func TestSamples_ReplayEveryStateVersion(t *testing.T) {
 		replayed.Apply(log)
 		require.NoError(t, loadAndVerify(loaded, snapshot))
 		require.Equal(t, string(hash), replayed.State().FullHash())
+		require.Equal(t, replayed.State().Size(), loaded.State().Size(), "version %d", version)
 		if version < 4 {
 			requireSameState(t, replayed.State(), loaded.State())
 			continue
@@ -237,7 +238,7 @@ func TestSamples_ReplayEveryStateVersion(t *testing.T) {
 }
 
 // newestReleasedStateVersion is the newest state version whose samples are final.
-const newestReleasedStateVersion = 10
+const newestReleasedStateVersion = 11
 
 func writeSample(t *testing.T, dir string) {
 	require.Greater(t, fsm.StateVersion, newestReleasedStateVersion,

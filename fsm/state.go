@@ -86,7 +86,7 @@ func (s *State) fullSum() hashSum {
 		meta = meta.numbers(s.outbox.nextToNotify)
 	}
 	f.add(meta.sum())
-	return f
+	return hashSum{words: f.words}
 }
 
 // StoredOutcome returns the stored outcome of the proposal's request, if its row is still retained. The outcome is the original receipt or

@@ -239,7 +239,7 @@ func (d templateDraft) store(c Command, key string, next *model.PlanTemplate) {
 }
 
 func templateLeaf(e *Environment, r *TemplateRecord) hashSum {
-	return newLeaf(leafTemplate, e.tenant, e.key, r.Template.Key).digest(digestOf(mustEncode(r))).sum()
+	return newLeaf(leafTemplate, e.tenant, e.key, r.Template.Key).sumWithJSON(r)
 }
 
 func (l *templateList) saveTemplates(w *snapshotWriter) {

@@ -462,6 +462,10 @@ sizing: build ## Measure large installations and write their table in docs/refer
 bench-reports: build ## Measure what the request counts of 1,000 processes cost a server
 	cd conformance && HOIST_BINARY=$(abspath $(BIN)) HOIST_BENCH_REPORTS=1 $(PLAIN_TEST) -count=1 -run '^TestRequestReports_' -v .
 
+.PHONY: quota
+quota: ## Fill servers of 256 MiB to their quota with each shape of content, and print their peak memory (needs the permission to create cgroups)
+	HOIST_QUOTA_SHAPES=all $(PLAIN_TEST) -count=1 -timeout 1h -run '^TestQuota_FullState' -v ./cmd/hoist/internal/server
+
 .PHONY: stats-sim
 stats-sim: ## Simulate experiments and rollouts with irregular arrivals; write false alarms, coverage and power into the benchmark pages
 	cd bench && $(GO) run ./tables -doc ../docs/reference/benchmarks.md -only verdicts,requesthealth

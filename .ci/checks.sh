@@ -63,6 +63,7 @@ check spring-boot-3.3 release -    mvn                                 make_targ
 check spring-boot-3.5 release -    mvn                                 make_target frameworks SDK=java SPRING_BOOT_3=3.5.16
 check bench-kills     release -    hoist,debian,haproxy,npm,python3    make_slow_target bench-kills
 check bench-reports   release -    hoist                               make_target bench-reports
+check quota           release -    -                                   make_slow_target quota
 check sim-bugs        release -    -                                   make_target sim-bugs
 check growthbook      release -    python3                             go -C bench test -vet=off -v -count=1 -run '^TestStatistics_' .
 

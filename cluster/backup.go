@@ -1,13 +1,12 @@
 package cluster
 
 import (
-	"bytes"
 	"crypto/sha256"
 	"encoding/hex"
 	"encoding/json"
 	"errors"
 	"fmt"
-	"slices"
+	"io"
 	"time"
 
 	"github.com/klauspost/compress/zstd"
@@ -39,9 +38,32 @@ const backupFormat = 1
 // MaxBackup is the maximum accepted size of a compressed backup, in bytes.
 const MaxBackup = 1 << 30
 
-// Backup returns this node's state and archives as one file. It needs no leader: the file holds the local data, and the manifest records
-// its age. An archive error does not prevent a backup of the state; see Manifest.ArchiveError.
-func (n *Node) Backup() (Manifest, []byte, error) {
+// maxManifest is the space for the first line of a backup, in bytes.
+const maxManifest = 64 << 10
+
+// Backup is WithBackup for a caller that holds the whole file in memory.
+func (n *Node) Backup() (manifest Manifest, file []byte, err error) {
+	err = n.WithBackup(func(m Manifest, r *io.SectionReader) error {
+		manifest, file = m, make([]byte, r.Size())
+		_, err := io.ReadFull(r, file)
+		return err
+	})
+	return manifest, file, err
+}
+
+// WithBackup calls use with this node's state and archives as one file, which is valid until use returns. It needs no leader: the file
+// holds the local data, and the manifest records its age. An archive error does not prevent a backup of the state; see
+// Manifest.ArchiveError.
+func (n *Node) WithBackup(use func(Manifest, *io.SectionReader) error) error {
+	s := n.newSpool()
+	m, file, err := n.writeBackup(s)
+	if err == nil {
+		err = use(m, file)
+	}
+	return errors.Join(err, s.Close())
+}
+
+func (n *Node) writeBackup(s spool) (Manifest, *io.SectionReader, error) {
 	state := n.cfg.Store.State()
 	if state.Epoch() == "" {
 		return Manifest{}, nil, &model.Error{
@@ -63,71 +85,47 @@ func (n *Node) Backup() (Manifest, []byte, error) {
 		AgeMS: n.Age().Milliseconds(),
 		At:    time.Now().UTC(),
 	}
-	content, err := compressState(state)
+	file, err := n.writeContent(s, state, &m)
 	if err != nil {
 		return Manifest{}, nil, fmt.Errorf("backup: %w", err)
 	}
-	archives, err := n.archives.export(state, archiveBudget(len(content)))
-	if err != nil {
-		m.ArchiveError = err.Error()
-	}
-	digest := sha256.New()
-	digest.Write(content)
-	digest.Write(archives)
-	m.SHA256, m.Size, m.ArchiveSize = hex.EncodeToString(digest.Sum(nil)), int64(len(content)+len(archives)), int64(len(archives))
-	line, err := json.Marshal(m)
-	if err != nil {
-		return Manifest{}, nil, fmt.Errorf("backup: %w", err)
-	}
-	return m, slices.Concat(line, []byte{'\n'}, content, archives), nil
+	return m, file, nil
 }
 
-// compressState encodes a state in the format that backups and Raft snapshots share.
-func compressState(state *fsm.State) ([]byte, error) {
-	var content bytes.Buffer
-	w, err := zstd.NewWriter(&content, zstd.WithEncoderConcurrency(1))
+// writeContent writes the state and the archives, completes the manifest, and puts it directly before them.
+func (n *Node) writeContent(s spool, state *fsm.State, m *Manifest) (*io.SectionReader, error) {
+	compressed, err := writeSection(s, maxManifest, func(w io.Writer) error { return compressState(state, w) })
 	if err != nil {
 		return nil, err
 	}
-	err = errors.Join(state.Save(w), w.Close())
-	return content.Bytes(), err
+	m.ArchiveSize, err = n.archives.export(state, s, maxManifest+compressed.Size(), archiveBudget(compressed.Size()))
+	if err != nil {
+		m.ArchiveError = err.Error()
+	}
+	m.Size = compressed.Size() + m.ArchiveSize
+	if m.SHA256, err = sha256Of(io.NewSectionReader(s, maxManifest, m.Size)); err != nil {
+		return nil, err
+	}
+	line, err := json.Marshal(m)
+	if err != nil {
+		return nil, err
+	}
+	start := maxManifest - int64(len(line)+1)
+	_, err = s.WriteAt(append(line, '\n'), start)
+	return io.NewSectionReader(s, start, maxManifest-start+m.Size), err
 }
 
-// ReadBackup checks a backup against its manifest and decodes it.
-func ReadBackup(file []byte) (Manifest, *fsm.State, error) {
-	bad := func(format string, args ...any) (Manifest, *fsm.State, error) {
-		return Manifest{}, nil, &model.Error{Kind: model.KindMalformed, Op: "read backup", Detail: fmt.Sprintf(format, args...)}
-	}
-	line, content, ok := bytes.Cut(file, []byte("\n"))
-	var m Manifest
-	if !ok || json.Unmarshal(line, &m) != nil || m.Format == 0 {
-		return bad("invalid backup file: decompress or decrypt it first, or create one with `hoist cluster backup FILE`")
-	}
-	if m.Format != backupFormat {
-		return bad("unsupported backup format %d: this release reads format %d; use the release that created the backup",
-			m.Format, backupFormat)
-	}
-	if digest := sha256.Sum256(content); hex.EncodeToString(digest[:]) != m.SHA256 {
-		return bad(
-			"the backup was truncated or modified: the SHA-256 of its %d bytes of content does not match the manifest (%d bytes); use another copy",
-			len(content),
-			m.Size,
-		)
-	}
-	if m.ArchiveSize != 0 && (m.ArchiveSize < skippableHeader || m.ArchiveSize > int64(len(content))) {
-		return bad("invalid archive_size %d in the manifest: use another copy", m.ArchiveSize)
-	}
-	plain, err := zstd.NewReader(bytes.NewReader(content[:len(content)-int(m.ArchiveSize)]), zstd.WithDecoderConcurrency(1))
+func sha256Of(r io.Reader) (string, error) {
+	digest := sha256.New()
+	_, err := io.Copy(digest, r)
+	return hex.EncodeToString(digest.Sum(nil)), err
+}
+
+// compressState encodes a state in the format that backups and Raft snapshots share.
+func compressState(state *fsm.State, to io.Writer) error {
+	w, err := zstd.NewWriter(to, zstd.WithEncoderConcurrency(1), zstd.WithWindowSize(snapshotWindow))
 	if err != nil {
-		return Manifest{}, nil, err
+		return err
 	}
-	defer plain.Close()
-	store := fsm.NewStore()
-	if err := store.Load(plain); err != nil {
-		return bad("cannot load the state: %v", err)
-	}
-	if got := store.State().DomainHash(); got != m.DomainHash {
-		return bad("the state has domain hash %s, but the manifest specifies %s", got, m.DomainHash)
-	}
-	return m, store.State(), nil
+	return errors.Join(state.Save(w), w.Close())
 }

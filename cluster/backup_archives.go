@@ -2,10 +2,10 @@ package cluster
 
 import (
 	"archive/tar"
-	"bytes"
 	"encoding/binary"
 	"errors"
 	"fmt"
+	"io"
 	"runtime/debug"
 
 	"github.com/klauspost/compress/zstd"
@@ -22,23 +22,21 @@ const (
 )
 
 // archiveBudget returns the maximum size of the compressed archives in a backup. The backup must stay below MaxBackup to be restorable, and
-// several copies of it are in memory while it is written and verified.
-func archiveBudget(stateSize int) int {
-	const manifestSize = 64 << 10
-	return int(min(int64(MaxBackup-manifestSize-stateSize), debug.SetMemoryLimit(-1)/8))
+// must fit into memory while the disk is full.
+func archiveBudget(stateSize int64) int64 {
+	return min(MaxBackup-maxManifest-stateSize, debug.SetMemoryLimit(-1)/8)
 }
 
-// export returns the skippable frame with the archived events of state, or nil if there are no archives or the export fails. An error
-// together with a frame means that the newest events may be missing.
-func (as *archiveSet) export(state *fsm.State, budget int) ([]byte, error) {
+// export writes the skippable frame with the archived events of state into a spool, and returns its size. The size is 0 if there are no
+// archives or the export fails. An error together with a size means that the newest events may be missing.
+func (as *archiveSet) export(state *fsm.State, to spool, offset, budget int64) (int64, error) {
 	if as.audit == nil {
-		return nil, nil
+		return 0, nil
 	}
-	frame := &cappedBuffer{limit: budget}
-	frame.buffer.Write(make([]byte, skippableHeader))
-	compressed, err := zstd.NewWriter(frame, zstd.WithEncoderConcurrency(1))
+	frame := &cappedWriter{to: io.NewOffsetWriter(to, offset+skippableHeader), limit: budget - skippableHeader}
+	compressed, err := zstd.NewWriter(frame, zstd.WithEncoderConcurrency(1), zstd.WithWindowSize(snapshotWindow))
 	if err != nil {
-		return nil, err
+		return 0, err
 	}
 	files := tar.NewWriter(compressed)
 	var lagging error
@@ -52,23 +50,24 @@ func (as *archiveSet) export(state *fsm.State, budget int) ([]byte, error) {
 		err = files.Close()
 	}
 	if err = errors.Join(err, compressed.Close()); errors.Is(err, errOverBudget) {
-		return nil, fmt.Errorf("the archives exceed the %d MiB that a backup of this server can hold: set archive_retention",
+		return 0, fmt.Errorf("the archives exceed the %d MiB that a backup of this server can hold: set archive_retention",
 			max(budget, 0)>>20)
 	} else if err != nil {
-		return nil, err
+		return 0, err
 	}
-	out := frame.buffer.Bytes()
-	binary.LittleEndian.PutUint32(out, skippableMagic)
-	binary.LittleEndian.PutUint32(out[4:], uint32(len(out)-skippableHeader))
-	return out, lagging
+	header := binary.LittleEndian.AppendUint32(binary.LittleEndian.AppendUint32(nil, skippableMagic), uint32(frame.written))
+	if _, err := to.WriteAt(header, offset); err != nil {
+		return 0, err
+	}
+	return skippableHeader + frame.written, lagging
 }
 
 // stage unpacks a backup's archive frame. The archivers switch to the unpacked files when the state enters epoch.
-func (as *archiveSet) stage(frame []byte, epoch string) error {
-	if as.audit == nil || len(frame) == 0 {
+func (as *archiveSet) stage(frame *io.SectionReader, epoch string) error {
+	if as.audit == nil || frame.Size() == 0 {
 		return nil
 	}
-	plain, err := zstd.NewReader(bytes.NewReader(frame[skippableHeader:]), zstd.WithDecoderConcurrency(1))
+	plain, err := zstd.NewReader(io.NewSectionReader(frame, skippableHeader, frame.Size()-skippableHeader), zstd.WithDecoderConcurrency(1))
 	if err != nil {
 		return err
 	}
@@ -91,15 +90,15 @@ func (as *archiveSet) catchingUp(epoch string) bool {
 
 var errOverBudget = errors.New("the size limit is exceeded")
 
-// cappedBuffer is a buffer whose writes fail beyond a limit.
-type cappedBuffer struct {
-	buffer bytes.Buffer
-	limit  int
+// cappedWriter is a writer that fails beyond a limit.
+type cappedWriter struct {
+	to             io.Writer
+	written, limit int64
 }
 
-func (b *cappedBuffer) Write(p []byte) (int, error) {
-	if b.buffer.Len()+len(p) > b.limit {
+func (w *cappedWriter) Write(p []byte) (int, error) {
+	if w.written += int64(len(p)); w.written > w.limit {
 		return 0, errOverBudget
 	}
-	return b.buffer.Write(p)
+	return w.to.Write(p)
 }

@@ -17,6 +17,7 @@ import (
 	"github.com/hoistflags/hoist/cluster/peer"
 	"github.com/hoistflags/hoist/cluster/storage"
 	"github.com/hoistflags/hoist/fsm"
+	"github.com/hoistflags/hoist/internal/admission/quota"
 )
 
 // Config configures a node. With only Store set, it describes a single in-memory node.
@@ -66,6 +67,8 @@ type Config struct {
 	DiskBallast int64
 
 	ArchiveRetention time.Duration // minimum age of archived audit events and rollout history before they are deleted; default 0: never
+
+	StateQuota quota.Quota // the size to which this server lets ordinary writes grow the state; default: no quota
 
 	// ClaimMemory begins a reservation of memory for the verification of a snapshot. need raises it to a size, or returns an error if that
 	// much is not free, and release ends it. If ClaimMemory is nil, memory is not limited.

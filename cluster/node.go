@@ -56,6 +56,7 @@ type Node struct {
 	links       linkMonitor     // handles servers that cannot be dialed
 	appends     appendHealth    // AppendError
 	restores    restorer        // Restore
+	quota       quotaMonitor    // limits the size of the state
 	diskMonitor diskMonitor     // handles a full disk
 	progress    progressTracker // persists the applied index and triggers snapshots
 	keyring     keyring         // the shared encryption keys
@@ -93,6 +94,7 @@ func Open(ctx context.Context, cfg Config) (*Node, error) {
 	n.archives, n.keyring, n.failover = archiveSet{node: n}, keyring{node: n}, failoverMonitor{node: n}
 	n.links, n.appends = linkMonitor{node: n}, appendHealth{node: n}
 	n.progress = progressTracker{node: n, identityLock: make(chan struct{}, 1)}
+	n.quota.node = n
 	n.precompute = precomputer{node: n, slots: semaphore.NewWeighted(fsm.MaxLightSegmentWrites)}
 	n.timings, _ = cfg.Profile.timings() // validated by applyDefaults
 	n.ctx, n.cancel = context.WithCancel(context.WithoutCancel(ctx))

@@ -17,6 +17,7 @@ import (
 	"github.com/hoistflags/hoist/cluster/storage"
 	"github.com/hoistflags/hoist/fsm"
 	"github.com/hoistflags/hoist/fsm/model"
+	"github.com/hoistflags/hoist/internal/admission/quota"
 )
 
 const (
@@ -68,6 +69,8 @@ type peerState struct {
 
 	AppendsFail bool  `json:"appends_fail,omitempty"` // see Node.AppendError
 	TimeOffset  int64 `json:"time_offset,omitempty"`  // Node.TimeOffset in milliseconds
+
+	Quota quota.Quota `json:"quota,omitzero"` // its Config.StateQuota
 }
 
 // localState returns this server's response to a status poll.
@@ -93,6 +96,7 @@ func (m *peerMonitor) localState() peerState {
 		Archiving: m.node.archives.catchingUp(state.Epoch()),
 		Queries:   true, Precomputes: true, Election: m.node.failover.localState(),
 		Links: m.node.links.localState(), AppendsFail: m.node.AppendError() != nil, TimeOffset: offset.Milliseconds(),
+		Quota: m.node.cfg.StateQuota,
 	}
 }
 
@@ -182,6 +186,7 @@ func (m *peerMonitor) watch() {
 		}
 		round.Wait()
 		m.node.links.check()
+		m.node.quota.update()
 		m.node.metrics.offset.Set(m.clockCorrection().Seconds())
 		m.node.gossip.publishMeta()
 		m.node.keyring.reconnectAfterRemoval()
@@ -203,6 +208,7 @@ func (n *Node) PollServers() {
 		round.Go(func() { n.peers.poll(id) })
 	}
 	round.Wait()
+	n.quota.update()
 }
 
 // hasReturned reports whether a server has sent a request since its last poll failed, so that the next poll will probably succeed.

@@ -15,6 +15,7 @@ import (
 	"github.com/hoistflags/hoist/fsm/model"
 	"github.com/hoistflags/hoist/internal/admission/changecheck"
 	"github.com/hoistflags/hoist/internal/admission/priority"
+	"github.com/hoistflags/hoist/internal/admission/quota"
 )
 
 const (
@@ -57,14 +58,14 @@ type attempt struct {
 }
 
 // coversEarlierAttempts reports whether this outcome also decides earlier attempts of the same write. Rejections for overload, disk space,
-// permissions or a restore happen before the request ID is checked, so they do not.
+// the quota, permissions or a restore happen before the request ID is checked, so they do not.
 func (a attempt) coversEarlierAttempts() bool {
 	var e *model.Error
 	if !errors.As(a.err, &e) || e.Replayed {
 		return true
 	}
 	return !slices.Contains([]model.Kind{
-		model.KindOverloaded, model.KindReadOnlyDisk, model.KindDenied, model.KindUnknownToken, model.KindRestored,
+		model.KindOverloaded, model.KindReadOnlyDisk, model.KindDenied, model.KindUnknownToken, model.KindRestored, quota.KindExceeded,
 	}, e.Kind)
 }
 
@@ -245,7 +246,11 @@ func (pr *proposer) applyLocally(ctx context.Context, l *leadership, p *fsm.Prop
 	}
 	var last attempt
 	err := changecheck.Submit(ctx, pr.node.cfg.Store.State, &stamped, func(validated *fsm.Proposal) error {
-		last = pr.appendAndWait(ctx, validated.Encode(), level)
+		release, err := pr.node.quota.gate.Admit(pr.node.StateQuota(), pr.node.cfg.Store.State, validated)
+		if err != nil {
+			return err
+		}
+		last = pr.appendAndWait(ctx, validated.Encode(), level, release)
 		return last.err
 	})
 	if !errors.Is(last.err, err) { // a check has rejected the proposal
@@ -254,9 +259,11 @@ func (pr *proposer) applyLocally(ctx context.Context, l *leadership, p *fsm.Prop
 	return last
 }
 
-// appendAndWait appends an entry to this leader's log and waits for its outcome.
-func (pr *proposer) appendAndWait(ctx context.Context, data []byte, level func() priority.Level) attempt {
+// appendAndWait appends an entry to this leader's log and waits for its outcome. It calls release when the entry has been applied or has
+// failed, which can be after it returns.
+func (pr *proposer) appendAndWait(ctx context.Context, data []byte, level func() priority.Level, release func()) attempt {
 	if err := pr.appends.acquire(len(data), level); err != nil {
+		release()
 		return attempt{err: err}
 	}
 	timeout := enqueueTimeout
@@ -264,7 +271,10 @@ func (pr *proposer) appendAndWait(ctx context.Context, data []byte, level func()
 		timeout = max(min(timeout, time.Until(d)), time.Nanosecond) // Raft treats 0 as no timeout
 	}
 	future := pr.node.raft().Apply(data, timeout)
-	err := pr.node.await(ctx, releasingFuture{future, func() { pr.appends.release(len(data)) }})
+	err := pr.node.await(ctx, releasingFuture{future, func() {
+		pr.appends.release(len(data))
+		release()
+	}})
 	if errors.Is(err, raft.ErrAbortedByRestore) && pr.node.restores.restoreCommitted(ctx) {
 		return attempt{
 			err: &model.Error{

@@ -1,9 +1,10 @@
 package cluster
 
 import (
-	"bytes"
 	"context"
+	"errors"
 	"fmt"
+	"io"
 	"maps"
 	"slices"
 	"sync/atomic"
@@ -54,6 +55,40 @@ type RestoreOptions struct {
 
 // RestoreWith is Restore with options.
 func (n *Node) RestoreWith(ctx context.Context, file []byte, options RestoreOptions) (Restored, error) {
+	return n.restoreFile(ctx, sectionOf(file), options)
+}
+
+// RestoreFrom is RestoreWith for a backup that is not in memory. receive writes the whole file and returns the options. After an error from
+// receive, nothing has changed.
+func (n *Node) RestoreFrom(ctx context.Context, receive func(file io.Writer) (RestoreOptions, error)) (r Restored, err error) {
+	s := n.newSpool()
+	defer func() { err = errors.Join(err, s.Close()) }()
+	var options RestoreOptions
+	file, err := writeSection(s, 0, func(w io.Writer) (err error) {
+		options, err = receive(w)
+		return err
+	})
+	if err != nil {
+		return Restored{}, err
+	}
+	return n.restoreFile(ctx, file, options)
+}
+
+// readForRestore loads the state of a backup, unless it is too large for the servers.
+func (n *Node) readForRestore(b backupParts) (*fsm.State, error) {
+	if q := n.StateQuota(); q.Bytes > 0 {
+		size, err := b.measure()
+		if err != nil {
+			return nil, err
+		}
+		if err := q.CheckRestore(n.cfg.Store.State().Size(), size); err != nil {
+			return nil, err
+		}
+	}
+	return b.load()
+}
+
+func (n *Node) restoreFile(ctx context.Context, file *io.SectionReader, options RestoreOptions) (Restored, error) {
 	if n.leadership.Load() == nil {
 		return Restored{}, &model.Error{
 			Kind:   model.KindNotLeader,
@@ -61,7 +96,12 @@ func (n *Node) RestoreWith(ctx context.Context, file []byte, options RestoreOpti
 			Detail: "only the leader restores a backup: `hoist cluster status` names it",
 		}
 	}
-	m, state, err := ReadBackup(file)
+	backup, err := splitBackup(file)
+	if err != nil {
+		return Restored{}, err
+	}
+	m := backup.manifest
+	state, err := n.readForRestore(backup)
 	if err != nil {
 		return Restored{}, err
 	}
@@ -77,7 +117,7 @@ func (n *Node) RestoreWith(ctx context.Context, file []byte, options RestoreOpti
 	}
 	defer n.restores.maintenance.Store(false)
 	r := Restored{Manifest: m, Epoch: uuid.NewString()}
-	if err := n.archives.stage(file[len(file)-int(m.ArchiveSize):], r.Epoch); err != nil {
+	if err := n.archives.stage(backup.archives, r.Epoch); err != nil {
 		return Restored{}, &model.Error{Kind: model.KindIllegal, Op: "restore", Err: err,
 			Detail: fmt.Sprintf("nothing was restored, because the archives of the backup cannot be unpacked on %s: %v",
 				n.cfg.NodeName, err)}
@@ -94,6 +134,7 @@ func (n *Node) RestoreWith(ctx context.Context, file []byte, options RestoreOpti
 	n.restores.restore.Store(begun)
 	begun.err = n.restores.replaceState(ctx, state)
 	close(begun.done)
+	hashes.collect()
 	if begun.err != nil {
 		return Restored{}, begun.err
 	}
@@ -123,17 +164,19 @@ func (rs *restorer) amend(ctx context.Context, m Manifest, backup *fsm.State, op
 }
 
 // replaceState installs state as a Raft snapshot and begins the epoch with a LeaderEstablished entry.
-func (rs *restorer) replaceState(ctx context.Context, state *fsm.State) error {
-	content, err := compressState(state)
+func (rs *restorer) replaceState(ctx context.Context, state *fsm.State) (err error) {
+	s := rs.node.newSpool()
+	defer func() { err = errors.Join(err, s.Close()) }()
+	index, now := state.Index(), state.Now() // read first, so that state can be garbage collected before it is verified and loaded
+	content, err := writeSection(s, 0, func(w io.Writer) error { return compressState(state, w) })
 	if err == nil { // the definitions were compiled when the backup was read
-		err = verifyCompressed(bytes.NewReader(content), state.Index(), reserveWithoutLimit)
+		err = verifyCompressed(fromStart(content), index, reserveWithoutLimit)
 	}
 	if err != nil {
 		return fmt.Errorf("restore: %w", err)
 	}
-	meta := raft.SnapshotMeta{Version: raft.SnapshotVersionMax, Index: state.Index(), Size: int64(len(content))}
-	now := state.Now() // read now, so that state can be garbage collected while Raft decodes another copy
-	err = rs.node.raft().Restore(&meta, bytes.NewReader(content), restoreTimeout(ctx))
+	meta := raft.SnapshotMeta{Version: raft.SnapshotVersionMax, Index: index, Size: content.Size()}
+	err = rs.node.raft().Restore(&meta, content, restoreTimeout(ctx))
 	if err == nil {
 		command := fsm.LeaderEstablished{
 			Term:     rs.node.raft().CurrentTerm(),
@@ -214,14 +257,19 @@ type domainHashes struct {
 	byIndex   map[uint64]string
 }
 
-// compare reports whether the leader has had a domain hash, and whether it had another one at the same revision. Both are false if the
-// leader never published that revision.
-func (h *domainHashes) compare(index uint64, hash string) (matches, differs bool) {
+// collect notes the hashes of the states that were published since the last call. Until then, the trail keeps the replaced state in memory.
+func (h *domainHashes) collect() {
 	for state, ok := h.trail.Advance(); ok; state, ok = h.trail.Advance() {
 		if state.Epoch() == h.epoch {
 			h.byIndex[state.Index()] = state.DomainHash()
 		}
 	}
+}
+
+// compare reports whether the leader has had a domain hash, and whether it had another one at the same revision. Both are false if the
+// leader never published that revision.
+func (h *domainHashes) compare(index uint64, hash string) (matches, differs bool) {
+	h.collect()
 	if own, ok := h.byIndex[index]; ok {
 		return own == hash, own != hash
 	}

@@ -53,15 +53,20 @@ type snapshotVerifier struct {
 	failure     atomic.Pointer[string]                                // why the last snapshot was rejected; nil after a success
 }
 
+// claim begins a reservation of memory for a verification.
+func (v *snapshotVerifier) claim() (need func(bytes int64) error, release func()) {
+	if v.claimMemory == nil {
+		return reserveWithoutLimit, func() {}
+	}
+	return v.claimMemory()
+}
+
 // write writes the compressed snapshot of a state to w. It returns an error if that snapshot does not load.
 //
 // A lack of memory never prevents a snapshot, because the log would then fill the disk. Definitions are only hashed in that case, and the
 // next snapshot that has the memory compiles them.
 func (v *snapshotVerifier) write(state *fsm.State, w io.Writer) error {
-	need, release := reserveWithoutLimit, func() {}
-	if v.claimMemory != nil {
-		need, release = v.claimMemory()
-	}
+	need, release := v.claim()
 	defer release()
 	var memoryErr error
 	destination := &errorRecorder{Writer: w}
@@ -148,13 +153,20 @@ func saveCompressed(state *fsm.State, to io.Writer) error {
 
 // verifyCompressed is fsm.VerifySnapshot for a compressed snapshot. On success it has read r to its end.
 func verifyCompressed(r io.Reader, loadedUpTo uint64, reserve func(bytes int64) error) error {
-	return readCompressed(r, func(plain io.Reader) error {
-		if err := fsm.VerifySnapshot(plain, loadedUpTo, reserve); err != nil {
+	_, err := summarizeCompressed(r, loadedUpTo, reserve)
+	return err
+}
+
+// summarizeCompressed is verifyCompressed, and also describes the state.
+func summarizeCompressed(r io.Reader, loadedUpTo uint64, reserve func(bytes int64) error) (summary fsm.SnapshotSummary, err error) {
+	err = readCompressed(r, func(plain io.Reader) (err error) {
+		if summary, err = fsm.SummarizeSnapshot(plain, loadedUpTo, reserve); err != nil {
 			return err
 		}
-		_, err := io.Copy(io.Discard, plain)
+		_, err = io.Copy(io.Discard, plain)
 		return err
 	})
+	return summary, err
 }
 
 // readCompressed calls read with the content of a compressed snapshot. A panic in read is returned as an error.

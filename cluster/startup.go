@@ -161,10 +161,15 @@ func (s startup) loadState() error {
 	}
 	s.progress.savedAge = p.Current
 	s.machine.configuration, s.machine.flushArchives = s.onConfiguration, s.archives.flush
+	s.machine.beforeRestore = func() { s.quota.warnBeforeLoad() }
 	start := time.Now()
+	hasWarned := s.quota.warnBeforeLoad()
 	skipped, err := replay(s.stores, s.machine, max(p.Index, s.stores.Marked))
 	if err != nil {
 		return err
+	}
+	if !hasWarned { // the log can have grown the state
+		s.quota.warnIfExceeded(s.cfg.Store.State().Size())
 	}
 	if err := s.setAsideUnloadable(skipped.unloadable); err != nil {
 		return err

@@ -11,6 +11,7 @@ import (
 
 	"github.com/hoistflags/hoist/fsm"
 	"github.com/hoistflags/hoist/fsm/model"
+	"github.com/hoistflags/hoist/internal/admission/quota"
 	"github.com/hoistflags/hoist/internal/schedules/calendar"
 	"github.com/hoistflags/hoist/internal/schedules/due"
 	"github.com/hoistflags/hoist/rollout/internal/proposal"
@@ -145,6 +146,11 @@ func (s *session) applyScheduledChange(env *fsm.Environment, c *fsm.Change) (aga
 	_, err := s.controller.proposeWithID(s.ctx, id, s.term, nil, dueChangeCommand(env, c))
 	if err == nil {
 		return 0
+	}
+	if quota.IsRejection(err) {
+		if err = s.announceQuotaWait(env, c, err); err == nil {
+			return quotaRetryDelay
+		}
 	}
 	if !proposal.IsExpectedRejection(err) {
 		s.controller.Logger.Warn("a scheduled change could not be applied", slog.String("change", c.ID),

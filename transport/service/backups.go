@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"slices"
 
 	"connectrpc.com/connect"
 
@@ -46,19 +47,61 @@ type RestoreOptions struct {
 	KeepMitigations bool
 }
 
+// backupStreamer is a ClusterAdmin that does not hold a backup in memory.
+type backupStreamer interface {
+	WriteBackup(to io.Writer) error
+	// RestoreFrom restores the backup that receive writes. After an error from receive, nothing has changed.
+	RestoreFrom(ctx context.Context, receive func(file io.Writer) (RestoreOptions, error)) (BackupRestored, error)
+}
+
+// bufferedBackups is the backupStreamer of any other ClusterAdmin.
+type bufferedBackups struct{ ClusterAdmin }
+
+func (b bufferedBackups) WriteBackup(to io.Writer) error {
+	file, err := b.Backup()
+	if err == nil {
+		_, err = to.Write(file)
+	}
+	return err
+}
+
+func (b bufferedBackups) RestoreFrom(ctx context.Context, receive func(io.Writer) (RestoreOptions, error)) (BackupRestored, error) {
+	var file bytes.Buffer
+	options, err := receive(&file)
+	if err != nil {
+		return BackupRestored{}, err
+	}
+	return restoreWith(ctx, b.ClusterAdmin, file.Bytes(), options)
+}
+
+func streamerOf(admin ClusterAdmin) backupStreamer {
+	if streamer, ok := admin.(backupStreamer); ok {
+		return streamer
+	}
+	return bufferedBackups{admin}
+}
+
 // Backup streams a backup in chunks. The whole file is built first, so it is a consistent snapshot.
 func (s backupService) Backup(_ context.Context, _ *hoistv1.BackupRequest, stream *connect.ServerStream[hoistv1.BackupResponse]) error {
 	admin, err := s.admin()
 	if err != nil {
 		return err
 	}
-	file, err := admin.Backup()
-	for err == nil && len(file) > 0 {
-		part := file[:min(backupPart, len(file))]
-		file = file[len(part):]
-		err = stream.Send(&hoistv1.BackupResponse{Part: part})
+	return streamerOf(admin).WriteBackup(backupSender{stream})
+}
+
+type backupSender struct {
+	stream *connect.ServerStream[hoistv1.BackupResponse]
+}
+
+func (s backupSender) Write(p []byte) (sent int, err error) {
+	for part := range slices.Chunk(p, backupPart) {
+		if err := s.stream.Send(&hoistv1.BackupResponse{Part: part}); err != nil {
+			return sent, err
+		}
+		sent += len(part)
 	}
-	return err
+	return sent, nil
 }
 
 // Restore receives a backup in chunks and restores it once it is complete. An interrupted upload changes nothing.
@@ -69,33 +112,49 @@ func (s backupService) Restore(
 	if err != nil {
 		return nil, err
 	}
-	var file []byte
-	var options RestoreOptions
-	for stream.Receive() {
-		options.KeepKills, options.Freeze = options.KeepKills || stream.Msg().GetKeepKills(), options.Freeze || stream.Msg().GetFreeze()
-		options.KeepMitigations = options.KeepMitigations || stream.Msg().GetKeepMitigations()
-		if file = append(file, stream.Msg().GetPart()...); len(file) > admin.MaxBackup() {
-			return nil, &model.Error{
-				Kind:   model.KindMalformed,
-				Op:     "restore",
-				Detail: fmt.Sprintf("the backup exceeds the limit of %d bytes", admin.MaxBackup()),
-			}
+	isForeign := false
+	done, err := streamerOf(admin).RestoreFrom(ctx, func(file io.Writer) (RestoreOptions, error) {
+		start, options, err := receiveBackup(stream, file, admin.MaxBackup())
+		// The clients of another cluster have yet to connect. They can from the moment of the restore, which the response may trail.
+		if isForeign = err == nil && s.directory != nil && isOfOtherCluster(start, s.store.State().ClusterID()); isForeign {
+			s.directory.MarkIncomplete()
 		}
-	}
-	if err := stream.Err(); err != nil && !errors.Is(err, io.EOF) {
-		return nil, err
-	}
-	if s.directory != nil && isOfOtherCluster(file, s.store.State().ClusterID()) {
-		// The clients of that cluster have yet to connect. They can from the moment of the restore, which the response may trail.
+		return options, err
+	})
+	if isForeign {
 		s.directory.MarkIncomplete()
-		defer s.directory.MarkIncomplete()
 	}
-	done, err := restoreWith(ctx, admin, file, options)
 	if err != nil {
 		return nil, err
 	}
 	return &hoistv1.RestoreBackupResponse{BackupRevision: done.Revision, BackupEpoch: done.Epoch, DomainHash: done.DomainHash,
 		Verified: done.Verified, Missing: done.Missing, Position: s.position(s.store.State())}, nil
+}
+
+// receiveBackup writes an upload of at most maxBytes to file. start is the beginning of the backup, which has its manifest.
+func receiveBackup(
+	stream *connect.ClientStream[hoistv1.RestoreBackupRequest], file io.Writer, maxBytes int,
+) (start []byte, options RestoreOptions, err error) {
+	for size := 0; stream.Receive(); {
+		m := stream.Msg()
+		options.KeepKills, options.Freeze = options.KeepKills || m.GetKeepKills(), options.Freeze || m.GetFreeze()
+		options.KeepMitigations = options.KeepMitigations || m.GetKeepMitigations()
+		if size += len(m.GetPart()); size > maxBytes {
+			return nil, options, &model.Error{Kind: model.KindMalformed, Op: "restore",
+				Detail: fmt.Sprintf("the backup exceeds the limit of %d bytes", maxBytes)}
+		}
+		if len(start) < backupPart {
+			start = append(start, m.GetPart()...)
+		}
+		if _, err := file.Write(m.GetPart()); err != nil {
+			return nil, options, &model.Error{Kind: model.KindIllegal, Op: "restore", Err: err,
+				Detail: fmt.Sprintf("nothing was restored, because the server cannot store the upload: %v; free space on its disk", err)}
+		}
+	}
+	if err := stream.Err(); err != nil && !errors.Is(err, io.EOF) {
+		return nil, options, err
+	}
+	return start, options, nil
 }
 
 func restoreWith(ctx context.Context, admin ClusterAdmin, file []byte, options RestoreOptions) (BackupRestored, error) {

@@ -7,6 +7,7 @@ import (
 
 	"github.com/hoistflags/hoist/fsm"
 	"github.com/hoistflags/hoist/fsm/model"
+	"github.com/hoistflags/hoist/internal/admission/quota"
 	hoistv1 "github.com/hoistflags/hoist/transport/api/hoist/v1"
 	"github.com/hoistflags/hoist/transport/apierror"
 	"github.com/hoistflags/hoist/transport/internal/tokenexpiry"
@@ -82,6 +83,8 @@ type ClusterStatus struct {
 
 	Setup *hoistv1.ServerSetup // nil if it is unknown
 
+	StateQuota quota.Quota // the smallest among the servers
+
 	NextVersion   int       // the newest state version that all servers support
 	NextVersionAt time.Time // when NextVersion activates automatically; zero if it is active or the time is unknown
 	Upgrade       string    // readable description of whether a downgrade is still possible
@@ -147,7 +150,19 @@ func (s clusterService) Status(_ context.Context, _ *hoistv1.ClusterStatusReques
 		Quorum: int32(status.Quorum), CanLose: int32(status.CanLose), Insecure: status.Insecure, InClear: status.InClear,
 		Members: memberMessages(status.Members), DomainHash: state.DomainHash(), Version: s.version,
 		Margin: status.Margin, Waiting: status.Waiting, Position: s.position(state), SampledExperiments: countSampled(state),
+		StateSize: stateSizeMessage(state.Size(), status.StateQuota),
 	}, nil
+}
+
+func stateSizeMessage(size int64, q quota.Quota) *hoistv1.StateSize {
+	m := &hoistv1.StateSize{Bytes: size}
+	if q.Bytes > 0 {
+		m.Quota, m.QuotaServer = q.Bytes, q.Server
+	}
+	if q.IsNear(size) {
+		m.Remedy = q.Remedy(size)
+	}
+	return m
 }
 
 // expiringTokens returns the tokens that are due for renewal.

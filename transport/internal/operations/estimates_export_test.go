@@ -4,12 +4,9 @@ import (
 	"github.com/hoistflags/hoist/fsm"
 )
 
-// PromotedSize is a pure function whose limits are expensive to reach through an operation.
-var PromotedSize = promotedSize
-
 // EstimateCommand returns the memory that a write reserves for a command.
-func EstimateCommand(state *fsm.State, c fsm.Command) int64 {
+func EstimateCommand(c fsm.Command) int64 {
 	var e memoryEstimate
-	e.addCommands(state, c)
+	e.addCommands(c)
 	return e.total()
 }

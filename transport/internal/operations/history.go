@@ -136,9 +136,7 @@ func (h History) DiffRevert(ctx context.Context, by model.Actor, scope model.Sco
 	if err != nil || len(plan.Commands) == 0 {
 		return diff, err
 	}
-	claim := h.memory.Claim()
-	defer claim.Release()
-	if err := h.reserve(ctx, claim, plan.Batch); err != nil {
+	if err := h.reserve(ctx, plan.Batch); err != nil {
 		return nil, err
 	}
 	env, _ := state.Environment(scope.Tenant, scope.Environment)

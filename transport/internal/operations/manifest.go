@@ -109,8 +109,6 @@ func (m Manifests) Diff(ctx context.Context, state *fsm.State, caller auth.Calle
 func (m Manifests) reviewDiff(ctx context.Context, caller auth.Caller, p *filesPlan, withImpact bool, out *hoistv1.DiffResponse) error {
 	state, env, batch := p.state, p.env, fsm.Batch{Scope: p.scope, Commands: p.commands}
 	var err error
-	claim := m.memory.Claim()
-	defer claim.Release()
 	after := env
 	var found problem.List
 	if len(batch.Commands) > 0 {
@@ -121,7 +119,7 @@ func (m Manifests) reviewDiff(ctx context.Context, caller auth.Caller, p *filesP
 					Message: "you could not apply these changes: " + errorText(denied),
 				})
 			}
-			err = m.reserve(ctx, claim, batch)
+			err = m.reserve(ctx, batch)
 		}
 		if err == nil {
 			after, err = state.AfterCommands(env, caller.Actor, batch.Commands)

@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"context"
 	"errors"
-	"slices"
 
 	"github.com/hoistflags/hoist/fsm"
 	"github.com/hoistflags/hoist/fsm/model"
@@ -20,16 +19,12 @@ import (
 
 // Estimated bytes of memory per element of a JSON definition.
 const (
-	bytesPerObject        = 768       // flag or segment
-	bytesPerPromotedItem  = 2048      // flag or segment that a promotion changes
-	bytesPerJSONByte      = 2         // byte of JSON, in addition to the decoded copy
-	bytesPerValue         = 48        // value, counted by commas
-	bytesPerMember        = 16        // member of an edited list, since an edit occasionally rewrites the whole list
-	bytesPerRebuiltMember = 128       // member of a list that a bulk edit rebuilds
-	bytesPerLoadedMember  = 384       // member of a list, at the peak of a snapshot or a restart
-	bytesPerBracket       = 12        // object or list
-	bytesPerNestedValue   = 128       // object or list in a flag with object values, or in a definition with more than manyBrackets
-	bytesPerPattern       = 160 << 10 // clause with compiled regular expressions
+	bytesPerObject      = 768       // flag or segment
+	bytesPerJSONByte    = 2         // byte of JSON, in addition to the decoded copy
+	bytesPerValue       = 48        // value, counted by commas
+	bytesPerBracket     = 12        // object or list
+	bytesPerNestedValue = 128       // object or list in a flag with object values, or in a definition with more than manyBrackets
+	bytesPerPattern     = 160 << 10 // clause with compiled regular expressions
 )
 
 // manyBrackets exceeds the bracket count of ordinary definitions. Their rules are covered by the estimates for bytes and commas, but an
@@ -63,97 +58,33 @@ func writtenSize(record []byte) int {
 		bytesPerPattern*bytes.Count(record, []byte(`"operator":"matches"`))
 }
 
-// addCommands adds the memory for applying the commands.
-func (e *memoryEstimate) addCommands(state *fsm.State, list ...fsm.Command) {
+// addCommands adds the memory for applying what the commands carry. The quota covers the stored definitions that they edit.
+func (e *memoryEstimate) addCommands(list ...fsm.Command) {
 	for _, command := range list {
 		switch c := command.(type) {
 		case fsm.Batch:
-			e.addCommands(state, c.Commands...)
+			e.addCommands(c.Commands...)
 		case fsm.OpenChange:
-			e.addCommands(state, c.Commands...)
+			e.addCommands(c.Commands...)
 		case fsm.EditChange:
-			e.addCommands(state, c.Commands...)
+			e.addCommands(c.Commands...)
 		case fsm.PutFlag:
 			e.add(writtenSize(c.Flag.Canonical()))
 		case fsm.PutSegment:
 			e.add(writtenSize(c.Segment.Canonical()))
-		case fsm.SetEnabled:
-			e.add(writtenSize(StoredRecord(state, c.Scope, model.ObjectFlag, c.Key)))
-		case fsm.EditMembers:
-			e.add(memberEditSize(state, c))
-		case fsm.Restore:
-			e.add(max(writtenSize(StoredRecord(state, c.Scope, c.Object, c.Key)), writtenSize([]byte(c.Record))))
 		default:
-			e.add(bytesPerObject)
+			encoded, _ := fsm.EncodeCommand(c) // the write reports the error
+			e.add(writtenSize(encoded))
 		}
 	}
 }
 
-// promotedSize estimates the memory for an action on a promotion that can cover a whole environment. The definitions themselves are shared
-// with the source. It returns 0 for other commands, including rollbacks.
-func promotedSize(state *fsm.State, command fsm.Command) (bytes int64) {
-	move, ok := command.(fsm.TransitionChange)
-	if !ok || move.Move != fsm.ChangeActionValidate && move.Move != fsm.ChangeActionApply && move.Move != fsm.ChangeActionSchedule {
-		return 0
-	}
-	target, change, ok := state.Change(move.Tenant, move.ID)
-	if !ok || change.Promotion == nil || change.Promotion.Type == fsm.PromotionSelective {
-		return 0
-	}
-	p := change.Promotion
-	source, ok := state.Environment(move.Tenant, p.Source)
-	if !ok {
-		return 0
-	}
-	for _, item := range fsm.Compare(source, target).Entries {
-		if p.Type == fsm.PromotionFull ||
-			slices.ContainsFunc(p.KeyPatterns, func(pattern string) bool { return model.MatchKey(pattern, item.Key) }) {
-			bytes += bytesPerPromotedItem
-		}
-	}
-	return bytes
-}
-
-// reserve reserves the memory for a write: in claim for a promotion, and otherwise in the request's upload. An emergency
-// write needs no reservation.
-func (wr *writer) reserve(ctx context.Context, claim *limit.Claim, command fsm.Command) error {
-	state := wr.store.State()
-	if !wr.memory.Limited() || priority.Of(state, command) >= priority.Stopping {
+// reserve reserves the memory for a write in the request's upload. A mitigation needs no reservation.
+func (wr *writer) reserve(ctx context.Context, command fsm.Command) error {
+	if ctx.Value(uploadClaimKey{}) == nil || priority.Of(wr.store.State(), command) >= priority.Stopping {
 		return nil
 	}
-	if err := claim.Need(promotedSize(state, command)); err != nil {
-		return MemoryError(err)
-	}
-	// A small edit needs little memory, but must not grow a list that the server then cannot load.
-	if edit, ok := command.(fsm.EditMembers); ok && len(edit.Add) > len(edit.Remove) {
-		loaded := bytesPerLoadedMember * int64(includedCount(state, edit)+len(edit.Add)-len(edit.Remove))
-		if loaded > max(wr.memory.Budget(), limit.SmallRequest) {
-			return MemoryError(&limit.MemoryError{Needs: loaded, Free: wr.memory.Budget()})
-		}
-	}
-	return reserveUpload(ctx, func(e *memoryEstimate) { e.addCommands(state, command) })
-}
-
-// bulkEditKeys is the size from which an edit of a list is assumed to rebuild the whole list, as an edit of end dates does.
-const bulkEditKeys = 10_000
-
-// memberEditSize estimates the memory for an edit of a segment's include list.
-func memberEditSize(state *fsm.State, c fsm.EditMembers) int {
-	stored, edited := includedCount(state, c), len(c.Add)+len(c.Remove)
-	if edited >= bulkEditKeys || c.Until != "" {
-		return bytesPerRebuiltMember * (stored + edited)
-	}
-	return bytesPerMember*stored + 2*bytesPerValue*edited
-}
-
-// includedCount returns the size of the segment's include list before the edit.
-func includedCount(state *fsm.State, c fsm.EditMembers) int {
-	if env, ok := state.Environment(c.Tenant, c.Environment); ok {
-		if served, _, ok := env.Snapshot().Segment(c.Key); ok {
-			return served.Included()
-		}
-	}
-	return 0
+	return reserveUpload(ctx, func(e *memoryEstimate) { e.addCommands(command) })
 }
 
 // StoredRecord returns the record of a flag or segment, or nil if it does not exist.

@@ -78,17 +78,8 @@ func TestMemory_FullServerRejectsLargeRequestsOnly(t *testing.T) {
 		wide.Include = append(wide.Include, fmt.Sprint(i, strings.Repeat(",", 200)))
 	}
 	batch := fsm.Batch{Scope: dev, Commands: []fsm.Command{fsm.PutSegment{Scope: dev, Segment: wide}}}
-	for i := range 2048 {
-		batch.Commands = append(batch.Commands, fsm.PutSegment{Scope: dev, Segment: &evaluator.Segment{Key: fmt.Sprint("s", i)}})
-	}
 	f.apply(batch)
 	requireTooLarge(f.Items.VersionPage(t.Context(), f.env(dev), model.ObjectSegment, "wide", 0, 1, true))
-
-	id := openPromotionToStaging(f, fsm.OpenPromotion{Type: fsm.PromotionFull})
-	requireTooLarge(
-		f.Changes.Move(t.Context(), f.request(f.admin), operations.FindPromotion,
-			fsm.TransitionChange{ID: id, Move: fsm.ChangeActionValidate}),
-	)
 }
 
 func TestResponseBudget_HoldsMemoryUntilRequestEnds(t *testing.T) {
@@ -118,25 +109,17 @@ func TestShownSize_CountsNestedValues(t *testing.T) {
 
 func TestMemoryEstimate_GrowsWithWhatCommandWrites(t *testing.T) {
 	t.Parallel()
-	f := newFixture(t)
-	put := fsm.PutFlag{Scope: dev, Flag: flagWithLargeEstimate(t)}
-	segment := &evaluator.Segment{Key: "beta", Include: []string{"a", "b", "c"}}
-	f.apply(put)
-	f.apply(fsm.PutSegment{Scope: dev, Segment: segment})
-	estimate := func(c fsm.Command) int64 { return operations.EstimateCommand(f.state(), c) }
+	put, estimate := fsm.PutFlag{Scope: dev, Flag: flagWithLargeEstimate(t)}, operations.EstimateCommand
 	for _, c := range []fsm.Command{
 		fsm.Batch{Commands: []fsm.Command{put}},
 		fsm.OpenChange{Commands: []fsm.Command{put}},
 		fsm.EditChange{Commands: []fsm.Command{put}},
-		fsm.SetEnabled{Scope: dev, Key: "checkout"},
-		fsm.Restore{Scope: dev, Object: model.ObjectFlag, Key: "checkout"},
-		fsm.Restore{Scope: model.Scope{Environment: "missing"}, Record: string(put.Flag.Canonical())},
 	} {
 		require.Equal(t, estimate(put), estimate(c), "%T", c)
 	}
-	require.Equal(t, estimate(fsm.PutSegment{Segment: segment}),
-		estimate(fsm.Restore{Scope: dev, Object: model.ObjectSegment, Key: "beta"}))
-	require.Greater(t, estimate(fsm.EditMembers{Scope: dev, Key: "beta"}), estimate(fsm.EditMembers{Scope: dev, Key: "missing"}))
+	keys := slices.Repeat([]string{"key"}, 1000)
+	require.InEpsilon(t, estimate(fsm.PutSegment{Segment: &evaluator.Segment{Key: "beta", Include: keys}}),
+		estimate(fsm.EditMembers{Scope: dev, Key: "beta", Add: keys}), 0.01)
 	require.Positive(t, estimate(fsm.DeleteFlag{Scope: dev, Key: "checkout"}))
 }
 
@@ -150,40 +133,4 @@ func openPromotionToStaging(f *fixture, c fsm.OpenPromotion) string {
 func changeOpenedAt(f *fixture, scope model.Scope, revision uint64) string {
 	changes := f.env(scope).Changes()
 	return changes[slices.IndexFunc(changes, func(c *fsm.Change) bool { return c.Created == revision })].ID
-}
-
-func TestPromotedSize_CountsItemsThatActionPromotes(t *testing.T) {
-	t.Parallel()
-	f := newFixture(t)
-	f.putFlags(dev, booleanFlag(t, "a1"), booleanFlag(t, "a2"), booleanFlag(t, "b"))
-	full := openPromotionToStaging(f, fsm.OpenPromotion{Type: fsm.PromotionFull})
-	pattern := openPromotionToStaging(f, fsm.OpenPromotion{Type: fsm.PromotionPattern, KeyPatterns: []string{"a*"}})
-	selective := openPromotionToStaging(f, fsm.OpenPromotion{Type: fsm.PromotionSelective, FlagIDs: []string{"b"}})
-	edit := changeOpenedAt(
-		f,
-		staging,
-		f.apply(
-			fsm.OpenChange{Scope: staging, Title: "c", Commands: []fsm.Command{fsm.PutFlag{Scope: staging, Flag: booleanFlag(t, "c")}}},
-		).Revision,
-	)
-	size := func(id string, action fsm.ChangeAction) int64 {
-		return operations.PromotedSize(f.state(), fsm.TransitionChange{Scope: staging, ID: id, Move: action})
-	}
-	for _, action := range []fsm.ChangeAction{fsm.ChangeActionValidate, fsm.ChangeActionApply, fsm.ChangeActionSchedule} {
-		require.Positive(t, size(full, action))
-		require.Equal(t, size(full, action)/3*2, size(pattern, action))
-	}
-	require.Zero(t, size(full, fsm.ChangeActionRollback))
-	for _, id := range []string{selective, edit, "missing"} {
-		require.Zero(t, size(id, fsm.ChangeActionApply), id)
-	}
-
-	f.apply(fsm.TransitionChange{Scope: staging, ID: full, Move: fsm.ChangeActionCancel})
-	f.apply(fsm.TransitionChange{Scope: staging, ID: pattern, Move: fsm.ChangeActionCancel})
-	f.apply(fsm.TransitionChange{Scope: staging, ID: selective, Move: fsm.ChangeActionCancel})
-	for _, key := range []string{"a1", "a2", "b"} {
-		f.apply(fsm.DeleteFlag{Scope: dev, Key: key})
-	}
-	f.apply(fsm.DeleteEnvironment{Tenant: dev.Tenant, Environment: dev.Environment})
-	require.Zero(t, size(full, fsm.ChangeActionApply), "the source was deleted")
 }

@@ -20,7 +20,6 @@ import (
 	hoistv1 "github.com/hoistflags/hoist/transport/api/hoist/v1"
 	"github.com/hoistflags/hoist/transport/apierror"
 	"github.com/hoistflags/hoist/transport/auth"
-	"github.com/hoistflags/hoist/transport/internal/changereview"
 	"github.com/hoistflags/hoist/transport/internal/clients"
 	"github.com/hoistflags/hoist/transport/internal/problem"
 	"github.com/hoistflags/hoist/transport/internal/warnings"
@@ -270,9 +269,7 @@ func (wr *writer) submit(ctx context.Context, w *checkedWrite, p fsm.Proposal, c
 	if err := patternlimit.Check(wr.store.State(), cmd); err != nil {
 		return fsm.Receipt{}, err
 	}
-	claim := wr.memory.Claim()
-	defer claim.Release()
-	if err := wr.reserve(ctx, claim, cmd); err != nil {
+	if err := wr.reserve(ctx, cmd); err != nil {
 		return fsm.Receipt{}, err
 	}
 	cmd = changecheck.WithShownEffect(ctx, wr.store.State(), p, cmd, time.Now())
@@ -296,6 +293,11 @@ func (wr *writer) proposeParts(ctx context.Context, p fsm.Proposal, cmd fsm.Comm
 	if err != nil {
 		return fsm.Receipt{}, err
 	}
+	if len(parts) > 1 {
+		if err := wr.checkQuotaBeforeStaging(ctx, p, cmd); err != nil {
+			return fsm.Receipt{}, err
+		}
+	}
 	var receipt fsm.Receipt
 	for i, part := range parts {
 		sent := p
@@ -308,18 +310,6 @@ func (wr *writer) proposeParts(ctx context.Context, p fsm.Proposal, cmd fsm.Comm
 		}
 	}
 	return receipt, nil
-}
-
-// simulate runs a write against the local state without applying it. Large writes are not split, because only the log limits entry size.
-func (wr *writer) simulate(ctx context.Context, p fsm.Proposal, cmd fsm.Command, checked *checkedWrite) (receipt fsm.Receipt, err error) {
-	p.Command, err = fsm.EncodeCommand(cmd)
-	if err != nil {
-		return fsm.Receipt{}, err
-	}
-	ctx, cancel := context.WithTimeout(ctx, changereview.ValidationTimeout)
-	defer cancel()
-	checked.simulated, receipt, err = changecheck.Simulate(ctx, wr.store.State(), &p)
-	return receipt, err
 }
 
 // requestID validates the request ID in opts. It returns that ID, or a random one if it is empty.

@@ -3,6 +3,7 @@ package backup
 import (
 	"context"
 	"errors"
+	"io"
 	"log/slog"
 	"os"
 	"path/filepath"
@@ -36,19 +37,23 @@ func (f folder) Names(context.Context) (names []string, err error) {
 }
 
 // Put writes a temporary file, reads it back, and renames it only if verify succeeds, so an incomplete file never has a backup's name.
-func (f folder) Put(_ context.Context, name string, file []byte, verify func(back []byte) error) error {
+func (f folder) Put(_ context.Context, name string, file *io.SectionReader, verify func(back io.Reader) error) error {
 	if err := atomicfile.MkdirAll(f.dir, 0o700); err != nil {
 		return err
 	}
-	return atomicfile.Write(filepath.Join(f.dir, name), file, atomicfile.Options{
+	options := atomicfile.Options{
 		Mode: 0o600, // the file contains token hashes
 		Verify: func(tempPath string) error {
-			back, err := os.ReadFile(tempPath)
+			back, err := os.Open(tempPath)
 			if err != nil {
 				return err
 			}
-			return verify(back)
+			return errors.Join(verify(back), back.Close())
 		},
+	}
+	return atomicfile.WriteFunc(filepath.Join(f.dir, name), options, func(to *os.File) error {
+		_, err := io.Copy(to, file)
+		return err
 	})
 }
 

@@ -4,8 +4,10 @@ package backup
 import (
 	"bytes"
 	"context"
+	"crypto/sha256"
 	"errors"
 	"fmt"
+	"io"
 	"log/slog"
 	"net/url"
 	"slices"
@@ -17,7 +19,6 @@ import (
 
 	"github.com/hoistflags/hoist/cluster"
 	hoistv1 "github.com/hoistflags/hoist/transport/api/hoist/v1"
-	"github.com/hoistflags/hoist/transport/limit"
 )
 
 // Scheduler periodically writes this server's state to one destination. Every server writes its own backups, so they do not depend on
@@ -27,13 +28,12 @@ type Scheduler struct {
 	every     time.Duration
 	keep      int           // number of this server's backups to retain
 	semaphore chan struct{} // semaphore shared by all destinations: backups use memory, so only one runs at a time
-	memory    *limit.Memory // set once the server runs; nil means no limit
 	logger    *slog.Logger
 
 	// File names start with both, because several servers and clusters with the same server names may share a destination.
 	server, cluster string
-	source          func() (cluster.Manifest, []byte, error) // Node.Backup; source and cluster are set once the node runs
-	startedAt       time.Time                                // timestamp in the name of the backup being retried, or zero
+	source          Source    // source and cluster are set once the node runs
+	startedAt       time.Time // timestamp in the name of the backup being retried, or zero
 
 	written  atomic.Int64 // Unix time of the last successful backup
 	failures prometheus.Counter
@@ -42,13 +42,19 @@ type Scheduler struct {
 	lastError  atomic.Pointer[string] // why the last backup or the first listing has failed; nil after a success
 }
 
+// Source creates and verifies backups. It is a *cluster.Node.
+type Source interface {
+	WithBackup(use func(cluster.Manifest, *io.SectionReader) error) error
+	VerifyBackup(file *io.SectionReader) error
+}
+
 // Store is a destination for backups.
 type Store interface {
 	String() string
 	Setting() string // the name of the setting that configures it
 	Names(ctx context.Context) ([]string, error)
 	// Put stores a file and reads it back. If verify rejects the content, no file with that name remains.
-	Put(ctx context.Context, name string, file []byte, verify func(back []byte) error) error
+	Put(ctx context.Context, name string, file *io.SectionReader, verify func(back io.Reader) error) error
 	Remove(ctx context.Context, name string) error
 	// Clean removes unfinished backups left by an earlier process.
 	Clean(backup func(name string) bool)
@@ -112,8 +118,8 @@ func NewSchedulers(c Config, registry prometheus.Registerer) (all []*Scheduler, 
 }
 
 // Start writes backups of the node in the background until ctx ends. memory limits the test restores, and may be nil.
-func (s *Scheduler) Start(ctx context.Context, node *cluster.Node, memory *limit.Memory) {
-	s.source, s.cluster, s.memory = node.Backup, node.Status().ClusterID, memory
+func (s *Scheduler) Start(ctx context.Context, node *cluster.Node) {
+	s.source, s.cluster = node, node.Status().ClusterID
 	go s.run(ctx)
 }
 
@@ -182,21 +188,14 @@ func (s *Scheduler) write(ctx context.Context, now time.Time) (name string, m cl
 	defer func() { <-s.semaphore }()
 	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
-	m, file, err := s.source()
-	if err != nil {
-		return "", m, err
-	}
-	s.cluster = m.ClusterID // a new server learns the ID when it joins
-	s.clean()
-	if s.startedAt.IsZero() {
-		s.startedAt = now
-	}
-	name = s.prefix() + s.startedAt.UTC().Format(timeLayout) + fileSuffix
-	err = s.to.Put(ctx, name, file, func(back []byte) error {
-		if !bytes.Equal(back, file) {
-			return fmt.Errorf("%s differs from the data that was written; check the storage", name)
+	err = s.source.WithBackup(func(manifest cluster.Manifest, file *io.SectionReader) error {
+		m, s.cluster = manifest, manifest.ClusterID // a new server learns the ID when it joins
+		s.clean()
+		if s.startedAt.IsZero() {
+			s.startedAt = now
 		}
-		return s.load(back, m.Revision)
+		name = s.prefix() + s.startedAt.UTC().Format(timeLayout) + fileSuffix
+		return s.store(ctx, name, file)
 	})
 	if err != nil {
 		return "", m, err
@@ -206,23 +205,25 @@ func (s *Scheduler) write(ctx context.Context, now time.Time) (name string, m cl
 	return name, m, nil
 }
 
-// load decodes a backup as a restore would, which needs as much memory as the state. It skips this if the server could run out of memory,
-// since a backup that was only compared byte for byte is better than none.
-func (s *Scheduler) load(file []byte, revision uint64) error {
-	if s.memory != nil && s.memory.Limited() {
-		claim := s.memory.Claim()
-		defer claim.Release()
-		if short, ok := errors.AsType[*limit.MemoryError](claim.Need(s.memory.Held())); ok {
-			const message = "the backup was compared with the written data, but there is not enough memory to test a restore; give the server more memory"
-			s.logger.Warn(message, "place", s.to.String(), "needs_bytes", short.Needs, "free_bytes", max(short.Free, 0))
-			return nil
+// store verifies a backup, writes it to the destination, and compares what arrived there.
+func (s *Scheduler) store(ctx context.Context, name string, file *io.SectionReader) error {
+	if err := s.source.VerifyBackup(file); err != nil {
+		return err
+	}
+	written := sha256.New()
+	if _, err := io.Copy(written, io.NewSectionReader(file, 0, file.Size())); err != nil {
+		return err
+	}
+	return s.to.Put(ctx, name, file, func(back io.Reader) error {
+		read := sha256.New()
+		if _, err := io.Copy(read, back); err != nil {
+			return err
 		}
-	}
-	got, _, err := cluster.ReadBackup(file)
-	if err == nil && got.Revision != revision {
-		err = fmt.Errorf("the backup has revision %d, expected %d", got.Revision, revision)
-	}
-	return err
+		if !bytes.Equal(read.Sum(nil), written.Sum(nil)) {
+			return fmt.Errorf("%s differs from the data that was written; check the storage", name)
+		}
+		return nil
+	})
 }
 
 // removeOldest enforces the retention count. It only logs a failed deletion, because an early retry would displace good backups. The backup

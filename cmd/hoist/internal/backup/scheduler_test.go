@@ -1,15 +1,14 @@
 package backup
 
 import (
+	"bytes"
 	"cmp"
 	"context"
 	"errors"
+	"io"
 	"log/slog"
 	"os"
 	"path/filepath"
-	"runtime"
-	"runtime/debug"
-	"strings"
 	"sync"
 	"sync/atomic"
 	"testing"
@@ -21,7 +20,6 @@ import (
 
 	"github.com/hoistflags/hoist/cluster"
 	"github.com/hoistflags/hoist/cluster/clustertest"
-	"github.com/hoistflags/hoist/transport/limit"
 )
 
 // newFolderSchedulers returns a scheduler of the server "one" for each directory.
@@ -34,6 +32,25 @@ func newFolderSchedulers(t *testing.T, c Config, dirs ...string) []*Scheduler {
 	all, err := NewSchedulers(c, prometheus.NewRegistry())
 	require.NoError(t, err)
 	return all
+}
+
+// sourceFunc is a Source whose backups are in memory.
+type sourceFunc func() (cluster.Manifest, []byte, error)
+
+func (f sourceFunc) WithBackup(use func(cluster.Manifest, *io.SectionReader) error) error {
+	m, file, err := f()
+	if err != nil {
+		return err
+	}
+	return use(m, io.NewSectionReader(bytes.NewReader(file), 0, int64(len(file))))
+}
+
+func (sourceFunc) VerifyBackup(file *io.SectionReader) error {
+	data, err := io.ReadAll(io.NewSectionReader(file, 0, file.Size()))
+	if err == nil {
+		_, _, err = cluster.ReadBackup(data)
+	}
+	return err
 }
 
 // createBackup returns a backup of a new simulated cluster.
@@ -51,7 +68,7 @@ func createBackup(t *testing.T) (manifest cluster.Manifest, file []byte) {
 
 func TestScheduler_FailureKeepsExistingBackups(t *testing.T) {
 	manifest, file := createBackup(t)
-	healthySource := func() (cluster.Manifest, []byte, error) { return manifest, file, nil }
+	healthySource := sourceFunc(func() (cluster.Manifest, []byte, error) { return manifest, file, nil })
 	dir := t.TempDir()
 	all := newFolderSchedulers(t, Config{Every: time.Hour, Keep: 1}, dir)
 	b := all[0]
@@ -66,12 +83,12 @@ func TestScheduler_FailureKeepsExistingBackups(t *testing.T) {
 		require.NoError(t, os.WriteFile(path, nil, 0o600))
 	}
 
-	b.source = func() (cluster.Manifest, []byte, error) {
+	b.source = sourceFunc(func() (cluster.Manifest, []byte, error) {
 		return cluster.Manifest{ClusterID: b.cluster}, []byte("no backup"), nil
-	}
+	})
 	_, _, err = b.write(t.Context(), at.Add(time.Hour))
 	require.ErrorContains(t, err, "invalid backup file")
-	b.source = func() (cluster.Manifest, []byte, error) { return cluster.Manifest{}, nil, errors.New("not ready") }
+	b.source = sourceFunc(func() (cluster.Manifest, []byte, error) { return cluster.Manifest{}, nil, errors.New("not ready") })
 	_, _, err = b.write(t.Context(), at.Add(time.Hour))
 	require.ErrorContains(t, err, "not ready")
 	left, err := b.list(t.Context())
@@ -118,10 +135,10 @@ func TestScheduler_DelaysFirstRunAfterStartup(t *testing.T) {
 			all := newFolderSchedulers(t, Config{Every: every, Keep: 1}, t.TempDir())
 			ctx, cancel := context.WithCancel(t.Context())
 			started := time.Now()
-			all[0].source = func() (cluster.Manifest, []byte, error) {
+			all[0].source = sourceFunc(func() (cluster.Manifest, []byte, error) {
 				cancel()
 				return cluster.Manifest{}, nil, errors.New("enough")
-			}
+			})
 			all[0].run(ctx)
 			require.Equal(t, first, time.Since(started), every)
 		}
@@ -135,12 +152,12 @@ func TestSchedulers_RunOneAtATime(t *testing.T) {
 		var now, most atomic.Int32
 		var done sync.WaitGroup
 		for _, b := range all {
-			b.source = func() (cluster.Manifest, []byte, error) { // fails, so nothing is written
+			b.source = sourceFunc(func() (cluster.Manifest, []byte, error) { // fails, so nothing is written
 				most.Store(max(most.Load(), now.Add(1)))
 				time.Sleep(time.Minute) // virtual time; lets the other backup start if it can
 				now.Add(-1)
 				return cluster.Manifest{}, nil, errors.New("enough")
-			}
+			})
 			done.Go(func() { _, _, _ = b.write(t.Context(), time.Now()) })
 		}
 		done.Wait()
@@ -156,33 +173,31 @@ func TestScheduler_ContinuesAfterFutureTimestamp(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		ctx, cancel := context.WithCancel(t.Context())
 		started := time.Now()
-		b.source = func() (cluster.Manifest, []byte, error) {
+		b.source = sourceFunc(func() (cluster.Manifest, []byte, error) {
 			cancel()
 			return cluster.Manifest{}, nil, errors.New("enough")
-		}
+		})
 		b.run(ctx)
 		require.Equal(t, 24*time.Hour, time.Since(started))
 	})
 }
 
-func TestScheduler_SkipsTestRestoreWhenMemoryIsLow(t *testing.T) {
-	var log strings.Builder
-	all := newFolderSchedulers(t, Config{Every: time.Hour, Keep: 1, Logger: slog.New(slog.NewTextHandler(&log, nil))}, t.TempDir())
-	b, state := all[0], make([]byte, 2*limit.SmallRequest)
-	defer runtime.KeepAlive(state)
-	b.source = func() (cluster.Manifest, []byte, error) {
-		return cluster.Manifest{}, []byte("fails if it is loaded"), nil
-	}
-	under := func(bytes int64) error {
-		before := debug.SetMemoryLimit(bytes)
-		b.memory = limit.NewMemory()
-		debug.SetMemoryLimit(before)
-		_, _, err := b.write(t.Context(), time.Now())
-		return err
-	}
-	require.ErrorContains(t, under(1<<40), "invalid backup file")
-	require.NoError(t, under(3*limit.SmallRequest))
-	require.Contains(t, log.String(), "not enough memory to test a restore")
+// truncatingStore returns less than it was given.
+type truncatingStore struct{ Store }
+
+func (s truncatingStore) Put(ctx context.Context, name string, file *io.SectionReader, verify func(io.Reader) error) error {
+	return s.Store.Put(ctx, name, file, func(back io.Reader) error { return verify(io.LimitReader(back, file.Size()-1)) })
+}
+
+func TestScheduler_RejectsWhatTheStoreHasChanged(t *testing.T) {
+	manifest, file := createBackup(t)
+	b := newFolderSchedulers(t, Config{Every: time.Hour, Keep: 1}, t.TempDir())[0]
+	b.to, b.source = truncatingStore{b.to}, sourceFunc(func() (cluster.Manifest, []byte, error) { return manifest, file, nil })
+	_, _, err := b.write(t.Context(), time.Now())
+	require.ErrorContains(t, err, "differs from the data that was written")
+	left, err := b.list(t.Context())
+	require.NoError(t, err)
+	require.Empty(t, left)
 }
 
 func TestScheduler_StatusFollowsFailuresAndSuccesses(t *testing.T) {
@@ -190,12 +205,12 @@ func TestScheduler_StatusFollowsFailuresAndSuccesses(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		all := newFolderSchedulers(t, Config{Every: 24 * time.Hour, Keep: 1}, t.TempDir())
 		b, attempts := all[0], 0
-		b.source = func() (cluster.Manifest, []byte, error) {
+		b.source = sourceFunc(func() (cluster.Manifest, []byte, error) {
 			if attempts++; attempts == 1 {
 				return manifest, nil, errors.New("no space\nleft")
 			}
 			return manifest, file, nil
-		}
+		})
 		ctx, cancel := context.WithCancel(t.Context())
 		defer cancel()
 		go b.run(ctx)

@@ -99,14 +99,10 @@ func (b *bucket) Names(ctx context.Context) (names []string, err error) {
 }
 
 // Put uploads a file, which is atomic in S3, and reads it back. It deletes the object if any step or verify fails.
-func (b *bucket) Put(ctx context.Context, name string, file []byte, verify func(back []byte) error) error {
-	_, err := b.client.PutObject(ctx, b.name, b.folder+name, bytes.NewReader(file), int64(len(file)), b.putOptions())
-	var back []byte
+func (b *bucket) Put(ctx context.Context, name string, file *io.SectionReader, verify func(back io.Reader) error) error {
+	_, err := b.client.PutObject(ctx, b.name, b.folder+name, file, file.Size(), b.putOptions())
 	if err == nil {
-		back, err = b.read(ctx, name)
-	}
-	if err == nil {
-		err = verify(back)
+		err = b.readBack(ctx, name, verify)
 	}
 	if err != nil { // even if PutObject failed, since only its response may have been lost
 		ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), removeTimeout) // ctx may have expired
@@ -116,13 +112,12 @@ func (b *bucket) Put(ctx context.Context, name string, file []byte, verify func(
 	return err
 }
 
-func (b *bucket) read(ctx context.Context, name string) ([]byte, error) {
+func (b *bucket) readBack(ctx context.Context, name string, verify func(back io.Reader) error) error {
 	object, err := b.client.GetObject(ctx, b.name, b.folder+name, minio.GetObjectOptions{})
 	if err != nil {
-		return nil, err
+		return err
 	}
-	back, err := io.ReadAll(object)
-	return back, errors.Join(err, object.Close())
+	return errors.Join(verify(object), object.Close())
 }
 
 func (b *bucket) Remove(ctx context.Context, name string) error {

@@ -199,7 +199,8 @@ func TestBucket_UploadsWithChecksums(t *testing.T) {
 	b, err := openBucket("backup_s3", s.url+"/locked")
 	require.NoError(t, err)
 	for size, parts := range map[int]int32{100: 1, 17 << 20: 2} {
-		require.NoError(t, b.Put(t.Context(), "a.backup", bytes.Repeat([]byte("x"), size), func([]byte) error { return nil }), size)
+		require.NoError(t, b.Put(t.Context(), "a.backup", io.NewSectionReader(bytes.NewReader(make([]byte, size)), 0, int64(size)),
+			func(io.Reader) error { return nil }), size)
 		require.Equal(t, parts, uploads.Swap(0), size)
 	}
 }

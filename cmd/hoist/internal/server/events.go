@@ -44,7 +44,7 @@ func startEvents(c *Config, node *cluster.Node, store *fsm.Store) (*events, erro
 		Logger:       c.Cluster.Logger,
 		Now:          c.now,
 		Counters:     promsource.New(c.Integrations),
-		MemoryBudget: newEventBudget().bytes,
+		MemoryBudget: newEventBudget(store).bytes,
 	}
 	e.exporter, err = startExport(c, node)
 	if err != nil {

@@ -1,11 +1,12 @@
 package server
 
 import (
-	"math"
 	"runtime"
-	"runtime/debug"
 	"slices"
 	"sync"
+
+	"github.com/hoistflags/hoist/fsm"
+	"github.com/hoistflags/hoist/internal/admission/quota"
 )
 
 // Percentages of Go's memory limit.
@@ -18,20 +19,17 @@ const (
 // eventBudget computes the collector's memory budget from what the rest of the server leaves free. Sampling cannot be undone, so the
 // budget follows the highest of the recent readings: a large request that ends within a minute does not lower it.
 type eventBudget struct {
-	limit    int64                  // bytes; 0: none
-	liveHeap func(exact bool) int64 // at the last collection, or after a new one
+	limit      int64                  // bytes; 0: none
+	stateNeeds func() int64           // the most memory that the state needs, which it does only briefly
+	liveHeap   func(exact bool) int64 // at the last collection, or after a new one
 
 	mu     sync.Mutex
 	recent [6]int64 // the collector reads the budget every 10 s
 	next   int
 }
 
-func newEventBudget() *eventBudget {
-	limit := debug.SetMemoryLimit(-1)
-	if limit == math.MaxInt64 {
-		limit = 0
-	}
-	return &eventBudget{limit: limit, liveHeap: func(exact bool) int64 {
+func newEventBudget(store *fsm.Store) *eventBudget {
+	return &eventBudget{limit: goMemoryLimit(), stateNeeds: func() int64 { return quota.GoLimitFor(store.State().Size()) }, liveHeap: func(exact bool) int64 {
 		if exact {
 			runtime.GC()
 		}
@@ -53,5 +51,5 @@ func (b *eventBudget) bytes(held int64) int64 {
 		reading = spare(true)
 	}
 	b.recent[b.next], b.next = reading, (b.next+1)%len(b.recent)
-	return min(max(slices.Max(b.recent[:]), minEventsPercent*percent), maxEventsPercent*percent)
+	return min(max(min(slices.Max(b.recent[:]), b.limit-b.stateNeeds()), minEventsPercent*percent), maxEventsPercent*percent)
 }

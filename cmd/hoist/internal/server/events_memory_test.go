@@ -8,8 +8,8 @@ import (
 
 func TestEventBudget_FollowsSustainedUseOnly(t *testing.T) {
 	const held = 300
-	var other, stale int64
-	b := &eventBudget{limit: 1000, liveHeap: func(exact bool) int64 {
+	var other, stale, state int64
+	b := &eventBudget{limit: 1000, stateNeeds: func() int64 { return state }, liveHeap: func(exact bool) int64 {
 		if exact {
 			stale = 0
 		}
@@ -29,5 +29,7 @@ func TestEventBudget_FollowsSustainedUseOnly(t *testing.T) {
 	require.EqualValues(t, 50, afterAMinute())
 	other, stale = 100, 600
 	require.EqualValues(t, 400, afterAMinute(), "garbage of an ended experiment")
+	state = 700
+	require.EqualValues(t, 300, b.bytes(held), "what a restore of the state leaves")
 	require.Zero(t, (&eventBudget{}).bytes(held), "no limit")
 }

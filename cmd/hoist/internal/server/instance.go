@@ -21,6 +21,7 @@ import (
 	"github.com/hoistflags/hoist/cmd/hoist/internal/export"
 	"github.com/hoistflags/hoist/cmd/hoist/internal/timing"
 	"github.com/hoistflags/hoist/fsm"
+	"github.com/hoistflags/hoist/internal/admission/quota"
 	"github.com/hoistflags/hoist/transport"
 	hoistv1 "github.com/hoistflags/hoist/transport/api/hoist/v1"
 	"github.com/hoistflags/hoist/transport/certificate"
@@ -61,7 +62,6 @@ type Config struct {
 
 // Instance is a running server: a cluster node, its API and the rollout controller.
 type Instance struct {
-	memory         *limit.Memory // budget shared by large requests, snapshots and backups
 	store          *fsm.Store
 	node           *cluster.Node
 	api            *transport.Server
@@ -115,6 +115,9 @@ func startComponents(ctx context.Context, early *transport.Listener, c Config) (
 	if c.Registry != nil {
 		cfg.Registerer = c.Registry
 	}
+	if cfg.StateQuota.Source != quota.FromSetting {
+		cfg.StateQuota = quotaForMemory()
+	}
 	cfg.ClaimMemory = func() (func(int64) error, func()) { return claimSnapshotMemory(memory) }
 	ballast := make([]byte, loadingBallast) // kept alive until the data is loaded; see loadingBallast
 	node, err := cluster.Open(ctx, cfg)
@@ -152,7 +155,7 @@ func startComponents(ctx context.Context, early *transport.Listener, c Config) (
 	if err != nil {
 		return nil, errors.Join(err, events.Close(), node.Close())
 	}
-	i := &Instance{memory: memory, node: node, store: cfg.Store, api: api, events: events, endTraces: endTraces, logger: cfg.Logger}
+	i := &Instance{node: node, store: cfg.Store, api: api, events: events, endTraces: endTraces, logger: cfg.Logger}
 	// Every server runs a controller, which acts only while its node is the leader.
 	i.startController(cfg.Store, c.Integrations, meters, c.publicURL())
 	i.served = early.Open(api)

@@ -2,6 +2,7 @@ package server
 
 import (
 	"context"
+	"io"
 	"time"
 
 	"github.com/hoistflags/hoist/cluster"
@@ -30,7 +31,7 @@ func (m membership) Status() service.ClusterStatus {
 		Leader: s.Leader, Term: s.Term, Commit: s.Commit, Quorum: s.Quorum, CanLose: s.CanLose, Insecure: s.Insecure, InClear: m.plaintext,
 		Margin: s.Margin, Waiting: s.Waiting, NextVersion: s.Upgrade.Next, NextVersionAt: s.Upgrade.At, Upgrade: s.Upgrade.Description(),
 		SnapshotError: s.SnapshotError, UnloadableSnapshot: s.UnloadableSnapshot,
-		RecentElections: s.RecentElections,
+		RecentElections: s.RecentElections, StateQuota: m.node.StateQuota(),
 	}
 	status.TimeOffset, _ = m.node.TimeOffset()
 	if m.certReloader != nil {
@@ -92,12 +93,27 @@ func (m membership) Backup() ([]byte, error) {
 	return file, err
 }
 
-func (m membership) Restore(ctx context.Context, file []byte) (service.BackupRestored, error) {
-	return m.RestoreWith(ctx, file, service.RestoreOptions{})
+func (m membership) WriteBackup(to io.Writer) error {
+	return m.node.WithBackup(func(_ cluster.Manifest, file *io.SectionReader) error {
+		_, err := io.Copy(to, file)
+		return err
+	})
 }
 
-func (m membership) RestoreWith(ctx context.Context, file []byte, options service.RestoreOptions) (service.BackupRestored, error) {
-	r, err := m.node.RestoreWith(ctx, file, cluster.RestoreOptions(options))
+func (m membership) Restore(ctx context.Context, file []byte) (service.BackupRestored, error) {
+	return restoreResult(m.node.Restore(ctx, file))
+}
+
+func (m membership) RestoreFrom(
+	ctx context.Context, receive func(file io.Writer) (service.RestoreOptions, error),
+) (service.BackupRestored, error) {
+	return restoreResult(m.node.RestoreFrom(ctx, func(file io.Writer) (cluster.RestoreOptions, error) {
+		options, err := receive(file)
+		return cluster.RestoreOptions(options), err
+	}))
+}
+
+func restoreResult(r cluster.Restored, err error) (service.BackupRestored, error) {
 	return service.BackupRestored{Revision: r.Manifest.Revision, Epoch: r.Manifest.Epoch, DomainHash: r.Manifest.DomainHash,
 		Verified: r.Verified, Missing: r.Missing}, err
 }

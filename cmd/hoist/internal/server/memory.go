@@ -12,6 +12,8 @@ import (
 	"time"
 
 	"github.com/KimMachineGun/automemlimit/memlimit"
+
+	"github.com/hoistflags/hoist/internal/admission/quota"
 )
 
 // This file tunes the Go runtime. GOGC, GOMEMLIMIT and GOMAXPROCS in the environment take precedence.
@@ -37,10 +39,6 @@ const loadingBallast = 16 << 20
 // goroutines would block an evaluation until Go's scheduler preempts one, after 10 ms or more.
 const minProcs = 4
 
-// memoryLimitFraction is the part of a container's memory that becomes Go's memory limit. The rest is for memory that Go does not track,
-// such as mapped files.
-const memoryLimitFraction = 0.9
-
 // tuneRuntime configures the runtime for serving. Call it before loading any data.
 func tuneRuntime(gcPercent int, log *slog.Logger) {
 	setGCPercent(gcPercent)
@@ -53,11 +51,31 @@ func tuneRuntime(gcPercent int, log *slog.Logger) {
 	limit, err := memlimit.FromCgroup()
 	switch {
 	case err == nil:
-		debug.SetMemoryLimit(int64(min(float64(limit)*memoryLimitFraction, math.MaxInt64/2)))
+		debug.SetMemoryLimit(int64(min(float64(limit)*quota.GoLimitFraction, math.MaxInt64/2)))
 	case errors.Is(err, memlimit.ErrNoLimit), errors.Is(err, memlimit.ErrNoCgroup), errors.Is(err, memlimit.ErrCgroupsNotSupported):
 	case log != nil:
 		log.Warn("cannot read the cgroup memory limit; set GOMEMLIMIT if memory is limited", "error", err)
 	}
+}
+
+// goMemoryLimit returns Go's memory limit in bytes, or 0 if there is none.
+func goMemoryLimit() int64 {
+	if limit := debug.SetMemoryLimit(-1); limit != math.MaxInt64 {
+		return limit
+	}
+	return 0
+}
+
+// quotaForMemory returns the state quota that follows from Go's memory limit.
+func quotaForMemory() quota.Quota {
+	limit := goMemoryLimit()
+	switch {
+	case limit == 0:
+		return quota.Quota{}
+	case os.Getenv("GOMEMLIMIT") != "":
+		return quota.Quota{Bytes: quota.ForGoLimit(limit), Source: quota.FromGoLimit}
+	}
+	return quota.Quota{Bytes: quota.ForGoLimit(limit), Source: quota.FromContainer}
 }
 
 // setGCPercent sets GOGC unless it is set in the environment.

@@ -88,28 +88,3 @@ func TestMemoryBudget_FollowsCgroup_Long(t *testing.T) {
 	applyNumberedFlags(t, 10_000, 2)
 	require.Contains(t, mustRun(t, "export", "--timeout", "2m"), "flag-9999")
 }
-
-func TestMemoryBudget_PermitsSnapshotOfFullServer_Long(t *testing.T) {
-	t.Parallel()
-	servers := startServersInCgroups(t, 1)
-	for version := range 21 { // fills the flags' histories and the audit events of the state
-		applyNumberedFlags(t, 1000, version)
-	}
-	count := 0
-	for _, step := range []int{100_000, 9000} {
-		for ; ; count += step {
-			if added := addCustomers(t, count, step); added.Code != 0 {
-				require.Contains(t, added.Stderr, "give the servers more memory")
-				break
-			}
-		}
-	}
-	require.GreaterOrEqual(t, count, 200_000)
-
-	mustRun(t, "flag", "kill", "flag-1")
-	mustRun(t, "cluster", "snapshot", "--timeout", "2m")
-	require.NoError(t, servers[0].Kill())
-	require.NoError(t, servers[0].Start())
-	require.NoError(t, processes.AwaitCurrent(t.Context(), servers))
-	require.Regexp(t, `"variant": *"off"`, mustRun(t, "eval", "flag-1", "-o", "json"))
-}

@@ -78,6 +78,10 @@ func serve(ctx context.Context, a *command.App, s settings, reloadSettings func(
 	if err != nil {
 		return err
 	}
+	stateQuota, err := s.stateQuota()
+	if err != nil {
+		return err
+	}
 	via, err := s.dialVia()
 	if err != nil {
 		return err
@@ -158,7 +162,7 @@ func serve(ctx context.Context, a *command.App, s settings, reloadSettings func(
 			APIAddr: s.HTTPAdvertise, GossipKey: key, Insecure: s.Insecure, Join: s.Join, BootstrapExpect: s.BootstrapExpect,
 			Profile: cluster.Profile(s.Profile), Logger: logger,
 			DiskReserve: sizes.reserve, DiskBallast: sizes.ballast, DialVia: via, DowngradeWindow: window,
-			ArchiveRetention: retention,
+			ArchiveRetention: retention, StateQuota: stateQuota,
 		}})
 	if err != nil {
 		return err
@@ -182,7 +186,7 @@ func serve(ctx context.Context, a *command.App, s settings, reloadSettings func(
 		go publisher.run(ctx)
 	}
 	for _, b := range scheduled {
-		b.Start(ctx, running.node, running.memory)
+		b.Start(ctx, running.node)
 	}
 	return running.serveUntilDone(ctx, drainTime)
 }

@@ -76,6 +76,7 @@ type settings struct {
 	ExportBuffer    string   `koanf:"export_buffer"`
 
 	ArchiveRetention string   `koanf:"archive_retention"`
+	StateQuota       string   `koanf:"state_quota"`
 	DiskReserve      string   `koanf:"disk_reserve"`
 	DiskBallast      string   `koanf:"disk_ballast"`
 	DialVia          []string `koanf:"dial_via"`
@@ -195,6 +196,10 @@ func serverOptions() []option {
 		{
 			"archive_retention", "",
 			"minimum time for which archived audit events and rollout history are kept, such as 400d (default: unlimited)",
+		},
+		{
+			"state_quota", "",
+			"size beyond which ordinary writes cannot grow the state, such as 300MiB, or unlimited (default: derived from the memory limit)",
 		},
 		{
 			"disk_reserve", "256MiB",
@@ -435,6 +440,9 @@ func (s *settings) check() error {
 		return err
 	}
 	if _, err := s.sizes(); err != nil {
+		return err
+	}
+	if _, err := s.stateQuota(); err != nil {
 		return err
 	}
 	if _, err := s.dialVia(); err != nil {

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/hoistflags/hoist/cmd/hoist/internal/failure"
+	"github.com/hoistflags/hoist/internal/admission/quota"
 	"github.com/hoistflags/hoist/internal/replay/duration"
 )
 
@@ -31,6 +32,21 @@ func (s *settings) sizes() (d diskSizes, err error) {
 		d.ballast = -1 // 0 would select the default
 	}
 	return d, nil
+}
+
+// stateQuota parses state_quota. It returns the zero value if the setting is empty.
+func (s *settings) stateQuota() (quota.Quota, error) {
+	switch s.StateQuota {
+	case "":
+		return quota.Quota{}, nil
+	case "unlimited":
+		return quota.Quota{Source: quota.FromSetting}, nil
+	}
+	bytes, err := parseSize("state_quota", s.StateQuota)
+	if err == nil && bytes < 1<<20 {
+		err = failure.New("--state-quota 300MiB", "invalid state_quota %q: expected unlimited, or a size of at least 1MiB", s.StateQuota)
+	}
+	return quota.Quota{Bytes: bytes, Source: quota.FromSetting}, err
 }
 
 // parseDuration parses a duration setting, such as 90s or 7d.

@@ -121,8 +121,10 @@ type ClusterStatusResponse struct {
 	ExpiringTokens []*ExpiringToken `protobuf:"bytes,80,rep,name=expiring_tokens,json=expiringTokens,proto3" json:"expiring_tokens,omitempty"`
 	// The cluster time minus the median of the wall clocks of the voters, in milliseconds; 0 without a leader.
 	ClusterTimeOffsetMs int64 `protobuf:"varint,31,opt,name=cluster_time_offset_ms,json=clusterTimeOffsetMs,proto3" json:"cluster_time_offset_ms,omitempty"`
-	unknownFields       protoimpl.UnknownFields
-	sizeCache           protoimpl.SizeCache
+	// The size of this server's state, beside the quota of the cluster.
+	StateSize     *StateSize `protobuf:"bytes,90,opt,name=state_size,json=stateSize,proto3" json:"state_size,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
 }
 
 func (x *ClusterStatusResponse) Reset() {
@@ -393,6 +395,86 @@ func (x *ClusterStatusResponse) GetClusterTimeOffsetMs() int64 {
 	return 0
 }
 
+func (x *ClusterStatusResponse) GetStateSize() *StateSize {
+	if x != nil {
+		return x.StateSize
+	}
+	return nil
+}
+
+// StateSize compares the size of the state with its quota.
+type StateSize struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The size in bytes, which approximates the memory that the state takes.
+	Bytes int64 `protobuf:"varint,1,opt,name=bytes,proto3" json:"bytes,omitempty"`
+	// The size beyond which ordinary writes cannot grow the state; 0 if there is no quota.
+	Quota int64 `protobuf:"varint,2,opt,name=quota,proto3" json:"quota,omitempty"`
+	// The name of the server with the smallest quota.
+	QuotaServer string `protobuf:"bytes,3,opt,name=quota_server,json=quotaServer,proto3" json:"quota_server,omitempty"`
+	// What to change; empty while the size is below 80 % of the quota.
+	Remedy        string `protobuf:"bytes,4,opt,name=remedy,proto3" json:"remedy,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *StateSize) Reset() {
+	*x = StateSize{}
+	mi := &file_hoist_v1_cluster_proto_msgTypes[2]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *StateSize) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*StateSize) ProtoMessage() {}
+
+func (x *StateSize) ProtoReflect() protoreflect.Message {
+	mi := &file_hoist_v1_cluster_proto_msgTypes[2]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use StateSize.ProtoReflect.Descriptor instead.
+func (*StateSize) Descriptor() ([]byte, []int) {
+	return file_hoist_v1_cluster_proto_rawDescGZIP(), []int{2}
+}
+
+func (x *StateSize) GetBytes() int64 {
+	if x != nil {
+		return x.Bytes
+	}
+	return 0
+}
+
+func (x *StateSize) GetQuota() int64 {
+	if x != nil {
+		return x.Quota
+	}
+	return 0
+}
+
+func (x *StateSize) GetQuotaServer() string {
+	if x != nil {
+		return x.QuotaServer
+	}
+	return ""
+}
+
+func (x *StateSize) GetRemedy() string {
+	if x != nil {
+		return x.Remedy
+	}
+	return ""
+}
+
 // ExpiringToken is a token that is due for renewal.
 type ExpiringToken struct {
 	state  protoimpl.MessageState `protogen:"open.v1"`
@@ -409,7 +491,7 @@ type ExpiringToken struct {
 
 func (x *ExpiringToken) Reset() {
 	*x = ExpiringToken{}
-	mi := &file_hoist_v1_cluster_proto_msgTypes[2]
+	mi := &file_hoist_v1_cluster_proto_msgTypes[3]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -421,7 +503,7 @@ func (x *ExpiringToken) String() string {
 func (*ExpiringToken) ProtoMessage() {}
 
 func (x *ExpiringToken) ProtoReflect() protoreflect.Message {
-	mi := &file_hoist_v1_cluster_proto_msgTypes[2]
+	mi := &file_hoist_v1_cluster_proto_msgTypes[3]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -434,7 +516,7 @@ func (x *ExpiringToken) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ExpiringToken.ProtoReflect.Descriptor instead.
 func (*ExpiringToken) Descriptor() ([]byte, []int) {
-	return file_hoist_v1_cluster_proto_rawDescGZIP(), []int{2}
+	return file_hoist_v1_cluster_proto_rawDescGZIP(), []int{3}
 }
 
 func (x *ExpiringToken) GetId() string {
@@ -501,7 +583,7 @@ type ServerSetup struct {
 
 func (x *ServerSetup) Reset() {
 	*x = ServerSetup{}
-	mi := &file_hoist_v1_cluster_proto_msgTypes[3]
+	mi := &file_hoist_v1_cluster_proto_msgTypes[4]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -513,7 +595,7 @@ func (x *ServerSetup) String() string {
 func (*ServerSetup) ProtoMessage() {}
 
 func (x *ServerSetup) ProtoReflect() protoreflect.Message {
-	mi := &file_hoist_v1_cluster_proto_msgTypes[3]
+	mi := &file_hoist_v1_cluster_proto_msgTypes[4]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -526,7 +608,7 @@ func (x *ServerSetup) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ServerSetup.ProtoReflect.Descriptor instead.
 func (*ServerSetup) Descriptor() ([]byte, []int) {
-	return file_hoist_v1_cluster_proto_rawDescGZIP(), []int{3}
+	return file_hoist_v1_cluster_proto_rawDescGZIP(), []int{4}
 }
 
 func (x *ServerSetup) GetDevelopment() bool {
@@ -618,7 +700,7 @@ type ScheduledBackups struct {
 
 func (x *ScheduledBackups) Reset() {
 	*x = ScheduledBackups{}
-	mi := &file_hoist_v1_cluster_proto_msgTypes[4]
+	mi := &file_hoist_v1_cluster_proto_msgTypes[5]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -630,7 +712,7 @@ func (x *ScheduledBackups) String() string {
 func (*ScheduledBackups) ProtoMessage() {}
 
 func (x *ScheduledBackups) ProtoReflect() protoreflect.Message {
-	mi := &file_hoist_v1_cluster_proto_msgTypes[4]
+	mi := &file_hoist_v1_cluster_proto_msgTypes[5]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -643,7 +725,7 @@ func (x *ScheduledBackups) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ScheduledBackups.ProtoReflect.Descriptor instead.
 func (*ScheduledBackups) Descriptor() ([]byte, []int) {
-	return file_hoist_v1_cluster_proto_rawDescGZIP(), []int{4}
+	return file_hoist_v1_cluster_proto_rawDescGZIP(), []int{5}
 }
 
 func (x *ScheduledBackups) GetSetting() string {
@@ -722,7 +804,7 @@ type Member struct {
 
 func (x *Member) Reset() {
 	*x = Member{}
-	mi := &file_hoist_v1_cluster_proto_msgTypes[5]
+	mi := &file_hoist_v1_cluster_proto_msgTypes[6]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -734,7 +816,7 @@ func (x *Member) String() string {
 func (*Member) ProtoMessage() {}
 
 func (x *Member) ProtoReflect() protoreflect.Message {
-	mi := &file_hoist_v1_cluster_proto_msgTypes[5]
+	mi := &file_hoist_v1_cluster_proto_msgTypes[6]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -747,7 +829,7 @@ func (x *Member) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Member.ProtoReflect.Descriptor instead.
 func (*Member) Descriptor() ([]byte, []int) {
-	return file_hoist_v1_cluster_proto_rawDescGZIP(), []int{5}
+	return file_hoist_v1_cluster_proto_rawDescGZIP(), []int{6}
 }
 
 func (x *Member) GetId() string {
@@ -891,7 +973,7 @@ type MembersRequest struct {
 
 func (x *MembersRequest) Reset() {
 	*x = MembersRequest{}
-	mi := &file_hoist_v1_cluster_proto_msgTypes[6]
+	mi := &file_hoist_v1_cluster_proto_msgTypes[7]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -903,7 +985,7 @@ func (x *MembersRequest) String() string {
 func (*MembersRequest) ProtoMessage() {}
 
 func (x *MembersRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_hoist_v1_cluster_proto_msgTypes[6]
+	mi := &file_hoist_v1_cluster_proto_msgTypes[7]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -916,7 +998,7 @@ func (x *MembersRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MembersRequest.ProtoReflect.Descriptor instead.
 func (*MembersRequest) Descriptor() ([]byte, []int) {
-	return file_hoist_v1_cluster_proto_rawDescGZIP(), []int{6}
+	return file_hoist_v1_cluster_proto_rawDescGZIP(), []int{7}
 }
 
 type MembersResponse struct {
@@ -929,7 +1011,7 @@ type MembersResponse struct {
 
 func (x *MembersResponse) Reset() {
 	*x = MembersResponse{}
-	mi := &file_hoist_v1_cluster_proto_msgTypes[7]
+	mi := &file_hoist_v1_cluster_proto_msgTypes[8]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -941,7 +1023,7 @@ func (x *MembersResponse) String() string {
 func (*MembersResponse) ProtoMessage() {}
 
 func (x *MembersResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_hoist_v1_cluster_proto_msgTypes[7]
+	mi := &file_hoist_v1_cluster_proto_msgTypes[8]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -954,7 +1036,7 @@ func (x *MembersResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MembersResponse.ProtoReflect.Descriptor instead.
 func (*MembersResponse) Descriptor() ([]byte, []int) {
-	return file_hoist_v1_cluster_proto_rawDescGZIP(), []int{7}
+	return file_hoist_v1_cluster_proto_rawDescGZIP(), []int{8}
 }
 
 func (x *MembersResponse) GetMembers() []*Member {
@@ -980,7 +1062,7 @@ type JoinRequest struct {
 
 func (x *JoinRequest) Reset() {
 	*x = JoinRequest{}
-	mi := &file_hoist_v1_cluster_proto_msgTypes[8]
+	mi := &file_hoist_v1_cluster_proto_msgTypes[9]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -992,7 +1074,7 @@ func (x *JoinRequest) String() string {
 func (*JoinRequest) ProtoMessage() {}
 
 func (x *JoinRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_hoist_v1_cluster_proto_msgTypes[8]
+	mi := &file_hoist_v1_cluster_proto_msgTypes[9]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1005,7 +1087,7 @@ func (x *JoinRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use JoinRequest.ProtoReflect.Descriptor instead.
 func (*JoinRequest) Descriptor() ([]byte, []int) {
-	return file_hoist_v1_cluster_proto_rawDescGZIP(), []int{8}
+	return file_hoist_v1_cluster_proto_rawDescGZIP(), []int{9}
 }
 
 func (x *JoinRequest) GetAddresses() []string {
@@ -1024,7 +1106,7 @@ type JoinResponse struct {
 
 func (x *JoinResponse) Reset() {
 	*x = JoinResponse{}
-	mi := &file_hoist_v1_cluster_proto_msgTypes[9]
+	mi := &file_hoist_v1_cluster_proto_msgTypes[10]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1036,7 +1118,7 @@ func (x *JoinResponse) String() string {
 func (*JoinResponse) ProtoMessage() {}
 
 func (x *JoinResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_hoist_v1_cluster_proto_msgTypes[9]
+	mi := &file_hoist_v1_cluster_proto_msgTypes[10]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1049,7 +1131,7 @@ func (x *JoinResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use JoinResponse.ProtoReflect.Descriptor instead.
 func (*JoinResponse) Descriptor() ([]byte, []int) {
-	return file_hoist_v1_cluster_proto_rawDescGZIP(), []int{9}
+	return file_hoist_v1_cluster_proto_rawDescGZIP(), []int{10}
 }
 
 func (x *JoinResponse) GetPosition() *Position {
@@ -1071,7 +1153,7 @@ type RemoveRequest struct {
 
 func (x *RemoveRequest) Reset() {
 	*x = RemoveRequest{}
-	mi := &file_hoist_v1_cluster_proto_msgTypes[10]
+	mi := &file_hoist_v1_cluster_proto_msgTypes[11]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1083,7 +1165,7 @@ func (x *RemoveRequest) String() string {
 func (*RemoveRequest) ProtoMessage() {}
 
 func (x *RemoveRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_hoist_v1_cluster_proto_msgTypes[10]
+	mi := &file_hoist_v1_cluster_proto_msgTypes[11]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1096,7 +1178,7 @@ func (x *RemoveRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RemoveRequest.ProtoReflect.Descriptor instead.
 func (*RemoveRequest) Descriptor() ([]byte, []int) {
-	return file_hoist_v1_cluster_proto_rawDescGZIP(), []int{10}
+	return file_hoist_v1_cluster_proto_rawDescGZIP(), []int{11}
 }
 
 func (x *RemoveRequest) GetId() string {
@@ -1122,7 +1204,7 @@ type RemoveResponse struct {
 
 func (x *RemoveResponse) Reset() {
 	*x = RemoveResponse{}
-	mi := &file_hoist_v1_cluster_proto_msgTypes[11]
+	mi := &file_hoist_v1_cluster_proto_msgTypes[12]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1134,7 +1216,7 @@ func (x *RemoveResponse) String() string {
 func (*RemoveResponse) ProtoMessage() {}
 
 func (x *RemoveResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_hoist_v1_cluster_proto_msgTypes[11]
+	mi := &file_hoist_v1_cluster_proto_msgTypes[12]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1147,7 +1229,7 @@ func (x *RemoveResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RemoveResponse.ProtoReflect.Descriptor instead.
 func (*RemoveResponse) Descriptor() ([]byte, []int) {
-	return file_hoist_v1_cluster_proto_rawDescGZIP(), []int{11}
+	return file_hoist_v1_cluster_proto_rawDescGZIP(), []int{12}
 }
 
 func (x *RemoveResponse) GetPosition() *Position {
@@ -1167,7 +1249,7 @@ type TransferRequest struct {
 
 func (x *TransferRequest) Reset() {
 	*x = TransferRequest{}
-	mi := &file_hoist_v1_cluster_proto_msgTypes[12]
+	mi := &file_hoist_v1_cluster_proto_msgTypes[13]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1179,7 +1261,7 @@ func (x *TransferRequest) String() string {
 func (*TransferRequest) ProtoMessage() {}
 
 func (x *TransferRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_hoist_v1_cluster_proto_msgTypes[12]
+	mi := &file_hoist_v1_cluster_proto_msgTypes[13]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1192,7 +1274,7 @@ func (x *TransferRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TransferRequest.ProtoReflect.Descriptor instead.
 func (*TransferRequest) Descriptor() ([]byte, []int) {
-	return file_hoist_v1_cluster_proto_rawDescGZIP(), []int{12}
+	return file_hoist_v1_cluster_proto_rawDescGZIP(), []int{13}
 }
 
 func (x *TransferRequest) GetTo() string {
@@ -1211,7 +1293,7 @@ type TransferResponse struct {
 
 func (x *TransferResponse) Reset() {
 	*x = TransferResponse{}
-	mi := &file_hoist_v1_cluster_proto_msgTypes[13]
+	mi := &file_hoist_v1_cluster_proto_msgTypes[14]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1223,7 +1305,7 @@ func (x *TransferResponse) String() string {
 func (*TransferResponse) ProtoMessage() {}
 
 func (x *TransferResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_hoist_v1_cluster_proto_msgTypes[13]
+	mi := &file_hoist_v1_cluster_proto_msgTypes[14]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1236,7 +1318,7 @@ func (x *TransferResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TransferResponse.ProtoReflect.Descriptor instead.
 func (*TransferResponse) Descriptor() ([]byte, []int) {
-	return file_hoist_v1_cluster_proto_rawDescGZIP(), []int{13}
+	return file_hoist_v1_cluster_proto_rawDescGZIP(), []int{14}
 }
 
 func (x *TransferResponse) GetPosition() *Position {
@@ -1258,7 +1340,7 @@ type KeyringRequest struct {
 
 func (x *KeyringRequest) Reset() {
 	*x = KeyringRequest{}
-	mi := &file_hoist_v1_cluster_proto_msgTypes[14]
+	mi := &file_hoist_v1_cluster_proto_msgTypes[15]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1270,7 +1352,7 @@ func (x *KeyringRequest) String() string {
 func (*KeyringRequest) ProtoMessage() {}
 
 func (x *KeyringRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_hoist_v1_cluster_proto_msgTypes[14]
+	mi := &file_hoist_v1_cluster_proto_msgTypes[15]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1283,7 +1365,7 @@ func (x *KeyringRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use KeyringRequest.ProtoReflect.Descriptor instead.
 func (*KeyringRequest) Descriptor() ([]byte, []int) {
-	return file_hoist_v1_cluster_proto_rawDescGZIP(), []int{14}
+	return file_hoist_v1_cluster_proto_rawDescGZIP(), []int{15}
 }
 
 func (x *KeyringRequest) GetAction() string {
@@ -1310,7 +1392,7 @@ type KeyringResponse struct {
 
 func (x *KeyringResponse) Reset() {
 	*x = KeyringResponse{}
-	mi := &file_hoist_v1_cluster_proto_msgTypes[15]
+	mi := &file_hoist_v1_cluster_proto_msgTypes[16]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1322,7 +1404,7 @@ func (x *KeyringResponse) String() string {
 func (*KeyringResponse) ProtoMessage() {}
 
 func (x *KeyringResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_hoist_v1_cluster_proto_msgTypes[15]
+	mi := &file_hoist_v1_cluster_proto_msgTypes[16]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1335,7 +1417,7 @@ func (x *KeyringResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use KeyringResponse.ProtoReflect.Descriptor instead.
 func (*KeyringResponse) Descriptor() ([]byte, []int) {
-	return file_hoist_v1_cluster_proto_rawDescGZIP(), []int{15}
+	return file_hoist_v1_cluster_proto_rawDescGZIP(), []int{16}
 }
 
 func (x *KeyringResponse) GetServers() []*ServerKeys {
@@ -1366,7 +1448,7 @@ type ServerKeys struct {
 
 func (x *ServerKeys) Reset() {
 	*x = ServerKeys{}
-	mi := &file_hoist_v1_cluster_proto_msgTypes[16]
+	mi := &file_hoist_v1_cluster_proto_msgTypes[17]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1378,7 +1460,7 @@ func (x *ServerKeys) String() string {
 func (*ServerKeys) ProtoMessage() {}
 
 func (x *ServerKeys) ProtoReflect() protoreflect.Message {
-	mi := &file_hoist_v1_cluster_proto_msgTypes[16]
+	mi := &file_hoist_v1_cluster_proto_msgTypes[17]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1391,7 +1473,7 @@ func (x *ServerKeys) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ServerKeys.ProtoReflect.Descriptor instead.
 func (*ServerKeys) Descriptor() ([]byte, []int) {
-	return file_hoist_v1_cluster_proto_rawDescGZIP(), []int{16}
+	return file_hoist_v1_cluster_proto_rawDescGZIP(), []int{17}
 }
 
 func (x *ServerKeys) GetServer() string {
@@ -1423,7 +1505,7 @@ type FinalizeRequest struct {
 
 func (x *FinalizeRequest) Reset() {
 	*x = FinalizeRequest{}
-	mi := &file_hoist_v1_cluster_proto_msgTypes[17]
+	mi := &file_hoist_v1_cluster_proto_msgTypes[18]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1435,7 +1517,7 @@ func (x *FinalizeRequest) String() string {
 func (*FinalizeRequest) ProtoMessage() {}
 
 func (x *FinalizeRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_hoist_v1_cluster_proto_msgTypes[17]
+	mi := &file_hoist_v1_cluster_proto_msgTypes[18]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1448,7 +1530,7 @@ func (x *FinalizeRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FinalizeRequest.ProtoReflect.Descriptor instead.
 func (*FinalizeRequest) Descriptor() ([]byte, []int) {
-	return file_hoist_v1_cluster_proto_rawDescGZIP(), []int{17}
+	return file_hoist_v1_cluster_proto_rawDescGZIP(), []int{18}
 }
 
 type FinalizeResponse struct {
@@ -1462,7 +1544,7 @@ type FinalizeResponse struct {
 
 func (x *FinalizeResponse) Reset() {
 	*x = FinalizeResponse{}
-	mi := &file_hoist_v1_cluster_proto_msgTypes[18]
+	mi := &file_hoist_v1_cluster_proto_msgTypes[19]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1474,7 +1556,7 @@ func (x *FinalizeResponse) String() string {
 func (*FinalizeResponse) ProtoMessage() {}
 
 func (x *FinalizeResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_hoist_v1_cluster_proto_msgTypes[18]
+	mi := &file_hoist_v1_cluster_proto_msgTypes[19]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1487,7 +1569,7 @@ func (x *FinalizeResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FinalizeResponse.ProtoReflect.Descriptor instead.
 func (*FinalizeResponse) Descriptor() ([]byte, []int) {
-	return file_hoist_v1_cluster_proto_rawDescGZIP(), []int{18}
+	return file_hoist_v1_cluster_proto_rawDescGZIP(), []int{19}
 }
 
 func (x *FinalizeResponse) GetClusterVersion() int32 {
@@ -1512,7 +1594,7 @@ type SnapshotRequest struct {
 
 func (x *SnapshotRequest) Reset() {
 	*x = SnapshotRequest{}
-	mi := &file_hoist_v1_cluster_proto_msgTypes[19]
+	mi := &file_hoist_v1_cluster_proto_msgTypes[20]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1524,7 +1606,7 @@ func (x *SnapshotRequest) String() string {
 func (*SnapshotRequest) ProtoMessage() {}
 
 func (x *SnapshotRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_hoist_v1_cluster_proto_msgTypes[19]
+	mi := &file_hoist_v1_cluster_proto_msgTypes[20]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1537,7 +1619,7 @@ func (x *SnapshotRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SnapshotRequest.ProtoReflect.Descriptor instead.
 func (*SnapshotRequest) Descriptor() ([]byte, []int) {
-	return file_hoist_v1_cluster_proto_rawDescGZIP(), []int{19}
+	return file_hoist_v1_cluster_proto_rawDescGZIP(), []int{20}
 }
 
 type SnapshotResponse struct {
@@ -1551,7 +1633,7 @@ type SnapshotResponse struct {
 
 func (x *SnapshotResponse) Reset() {
 	*x = SnapshotResponse{}
-	mi := &file_hoist_v1_cluster_proto_msgTypes[20]
+	mi := &file_hoist_v1_cluster_proto_msgTypes[21]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1563,7 +1645,7 @@ func (x *SnapshotResponse) String() string {
 func (*SnapshotResponse) ProtoMessage() {}
 
 func (x *SnapshotResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_hoist_v1_cluster_proto_msgTypes[20]
+	mi := &file_hoist_v1_cluster_proto_msgTypes[21]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1576,7 +1658,7 @@ func (x *SnapshotResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SnapshotResponse.ProtoReflect.Descriptor instead.
 func (*SnapshotResponse) Descriptor() ([]byte, []int) {
-	return file_hoist_v1_cluster_proto_rawDescGZIP(), []int{20}
+	return file_hoist_v1_cluster_proto_rawDescGZIP(), []int{21}
 }
 
 func (x *SnapshotResponse) GetIndex() uint64 {
@@ -1598,7 +1680,7 @@ var File_hoist_v1_cluster_proto protoreflect.FileDescriptor
 const file_hoist_v1_cluster_proto_rawDesc = "" +
 	"\n" +
 	"\x16hoist/v1/cluster.proto\x12\bhoist.v1\x1a\x15hoist/v1/common.proto\"\x16\n" +
-	"\x14ClusterStatusRequest\"\xcb\t\n" +
+	"\x14ClusterStatusRequest\"\xff\t\n" +
 	"\x15ClusterStatusResponse\x12\x1d\n" +
 	"\n" +
 	"cluster_id\x18\x01 \x01(\tR\tclusterId\x12!\n" +
@@ -1636,7 +1718,14 @@ const file_hoist_v1_cluster_proto_rawDesc = "" +
 	"\x0esnapshot_error\x18F \x01(\tR\rsnapshotError\x12/\n" +
 	"\x13unloadable_snapshot\x18G \x01(\tR\x12unloadableSnapshot\x12@\n" +
 	"\x0fexpiring_tokens\x18P \x03(\v2\x17.hoist.v1.ExpiringTokenR\x0eexpiringTokens\x123\n" +
-	"\x16cluster_time_offset_ms\x18\x1f \x01(\x03R\x13clusterTimeOffsetMs\"~\n" +
+	"\x16cluster_time_offset_ms\x18\x1f \x01(\x03R\x13clusterTimeOffsetMs\x122\n" +
+	"\n" +
+	"state_size\x18Z \x01(\v2\x13.hoist.v1.StateSizeR\tstateSize\"r\n" +
+	"\tStateSize\x12\x14\n" +
+	"\x05bytes\x18\x01 \x01(\x03R\x05bytes\x12\x14\n" +
+	"\x05quota\x18\x02 \x01(\x03R\x05quota\x12!\n" +
+	"\fquota_server\x18\x03 \x01(\tR\vquotaServer\x12\x16\n" +
+	"\x06remedy\x18\x04 \x01(\tR\x06remedy\"~\n" +
 	"\rExpiringToken\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12\x16\n" +
 	"\x06tenant\x18\x02 \x01(\tR\x06tenant\x12\x12\n" +
@@ -1747,67 +1836,69 @@ func file_hoist_v1_cluster_proto_rawDescGZIP() []byte {
 	return file_hoist_v1_cluster_proto_rawDescData
 }
 
-var file_hoist_v1_cluster_proto_msgTypes = make([]protoimpl.MessageInfo, 21)
+var file_hoist_v1_cluster_proto_msgTypes = make([]protoimpl.MessageInfo, 22)
 var file_hoist_v1_cluster_proto_goTypes = []any{
 	(*ClusterStatusRequest)(nil),  // 0: hoist.v1.ClusterStatusRequest
 	(*ClusterStatusResponse)(nil), // 1: hoist.v1.ClusterStatusResponse
-	(*ExpiringToken)(nil),         // 2: hoist.v1.ExpiringToken
-	(*ServerSetup)(nil),           // 3: hoist.v1.ServerSetup
-	(*ScheduledBackups)(nil),      // 4: hoist.v1.ScheduledBackups
-	(*Member)(nil),                // 5: hoist.v1.Member
-	(*MembersRequest)(nil),        // 6: hoist.v1.MembersRequest
-	(*MembersResponse)(nil),       // 7: hoist.v1.MembersResponse
-	(*JoinRequest)(nil),           // 8: hoist.v1.JoinRequest
-	(*JoinResponse)(nil),          // 9: hoist.v1.JoinResponse
-	(*RemoveRequest)(nil),         // 10: hoist.v1.RemoveRequest
-	(*RemoveResponse)(nil),        // 11: hoist.v1.RemoveResponse
-	(*TransferRequest)(nil),       // 12: hoist.v1.TransferRequest
-	(*TransferResponse)(nil),      // 13: hoist.v1.TransferResponse
-	(*KeyringRequest)(nil),        // 14: hoist.v1.KeyringRequest
-	(*KeyringResponse)(nil),       // 15: hoist.v1.KeyringResponse
-	(*ServerKeys)(nil),            // 16: hoist.v1.ServerKeys
-	(*FinalizeRequest)(nil),       // 17: hoist.v1.FinalizeRequest
-	(*FinalizeResponse)(nil),      // 18: hoist.v1.FinalizeResponse
-	(*SnapshotRequest)(nil),       // 19: hoist.v1.SnapshotRequest
-	(*SnapshotResponse)(nil),      // 20: hoist.v1.SnapshotResponse
-	(*Position)(nil),              // 21: hoist.v1.Position
+	(*StateSize)(nil),             // 2: hoist.v1.StateSize
+	(*ExpiringToken)(nil),         // 3: hoist.v1.ExpiringToken
+	(*ServerSetup)(nil),           // 4: hoist.v1.ServerSetup
+	(*ScheduledBackups)(nil),      // 5: hoist.v1.ScheduledBackups
+	(*Member)(nil),                // 6: hoist.v1.Member
+	(*MembersRequest)(nil),        // 7: hoist.v1.MembersRequest
+	(*MembersResponse)(nil),       // 8: hoist.v1.MembersResponse
+	(*JoinRequest)(nil),           // 9: hoist.v1.JoinRequest
+	(*JoinResponse)(nil),          // 10: hoist.v1.JoinResponse
+	(*RemoveRequest)(nil),         // 11: hoist.v1.RemoveRequest
+	(*RemoveResponse)(nil),        // 12: hoist.v1.RemoveResponse
+	(*TransferRequest)(nil),       // 13: hoist.v1.TransferRequest
+	(*TransferResponse)(nil),      // 14: hoist.v1.TransferResponse
+	(*KeyringRequest)(nil),        // 15: hoist.v1.KeyringRequest
+	(*KeyringResponse)(nil),       // 16: hoist.v1.KeyringResponse
+	(*ServerKeys)(nil),            // 17: hoist.v1.ServerKeys
+	(*FinalizeRequest)(nil),       // 18: hoist.v1.FinalizeRequest
+	(*FinalizeResponse)(nil),      // 19: hoist.v1.FinalizeResponse
+	(*SnapshotRequest)(nil),       // 20: hoist.v1.SnapshotRequest
+	(*SnapshotResponse)(nil),      // 21: hoist.v1.SnapshotResponse
+	(*Position)(nil),              // 22: hoist.v1.Position
 }
 var file_hoist_v1_cluster_proto_depIdxs = []int32{
-	5,  // 0: hoist.v1.ClusterStatusResponse.members:type_name -> hoist.v1.Member
-	21, // 1: hoist.v1.ClusterStatusResponse.position:type_name -> hoist.v1.Position
-	3,  // 2: hoist.v1.ClusterStatusResponse.setup:type_name -> hoist.v1.ServerSetup
-	2,  // 3: hoist.v1.ClusterStatusResponse.expiring_tokens:type_name -> hoist.v1.ExpiringToken
-	4,  // 4: hoist.v1.ServerSetup.backups:type_name -> hoist.v1.ScheduledBackups
-	5,  // 5: hoist.v1.MembersResponse.members:type_name -> hoist.v1.Member
-	21, // 6: hoist.v1.MembersResponse.position:type_name -> hoist.v1.Position
-	21, // 7: hoist.v1.JoinResponse.position:type_name -> hoist.v1.Position
-	21, // 8: hoist.v1.RemoveResponse.position:type_name -> hoist.v1.Position
-	21, // 9: hoist.v1.TransferResponse.position:type_name -> hoist.v1.Position
-	16, // 10: hoist.v1.KeyringResponse.servers:type_name -> hoist.v1.ServerKeys
-	21, // 11: hoist.v1.KeyringResponse.position:type_name -> hoist.v1.Position
-	21, // 12: hoist.v1.FinalizeResponse.position:type_name -> hoist.v1.Position
-	21, // 13: hoist.v1.SnapshotResponse.position:type_name -> hoist.v1.Position
-	0,  // 14: hoist.v1.ClusterService.Status:input_type -> hoist.v1.ClusterStatusRequest
-	6,  // 15: hoist.v1.ClusterService.Members:input_type -> hoist.v1.MembersRequest
-	8,  // 16: hoist.v1.ClusterService.Join:input_type -> hoist.v1.JoinRequest
-	10, // 17: hoist.v1.ClusterService.Remove:input_type -> hoist.v1.RemoveRequest
-	12, // 18: hoist.v1.ClusterService.Transfer:input_type -> hoist.v1.TransferRequest
-	19, // 19: hoist.v1.ClusterService.Snapshot:input_type -> hoist.v1.SnapshotRequest
-	17, // 20: hoist.v1.ClusterService.Finalize:input_type -> hoist.v1.FinalizeRequest
-	14, // 21: hoist.v1.ClusterService.Keyring:input_type -> hoist.v1.KeyringRequest
-	1,  // 22: hoist.v1.ClusterService.Status:output_type -> hoist.v1.ClusterStatusResponse
-	7,  // 23: hoist.v1.ClusterService.Members:output_type -> hoist.v1.MembersResponse
-	9,  // 24: hoist.v1.ClusterService.Join:output_type -> hoist.v1.JoinResponse
-	11, // 25: hoist.v1.ClusterService.Remove:output_type -> hoist.v1.RemoveResponse
-	13, // 26: hoist.v1.ClusterService.Transfer:output_type -> hoist.v1.TransferResponse
-	20, // 27: hoist.v1.ClusterService.Snapshot:output_type -> hoist.v1.SnapshotResponse
-	18, // 28: hoist.v1.ClusterService.Finalize:output_type -> hoist.v1.FinalizeResponse
-	15, // 29: hoist.v1.ClusterService.Keyring:output_type -> hoist.v1.KeyringResponse
-	22, // [22:30] is the sub-list for method output_type
-	14, // [14:22] is the sub-list for method input_type
-	14, // [14:14] is the sub-list for extension type_name
-	14, // [14:14] is the sub-list for extension extendee
-	0,  // [0:14] is the sub-list for field type_name
+	6,  // 0: hoist.v1.ClusterStatusResponse.members:type_name -> hoist.v1.Member
+	22, // 1: hoist.v1.ClusterStatusResponse.position:type_name -> hoist.v1.Position
+	4,  // 2: hoist.v1.ClusterStatusResponse.setup:type_name -> hoist.v1.ServerSetup
+	3,  // 3: hoist.v1.ClusterStatusResponse.expiring_tokens:type_name -> hoist.v1.ExpiringToken
+	2,  // 4: hoist.v1.ClusterStatusResponse.state_size:type_name -> hoist.v1.StateSize
+	5,  // 5: hoist.v1.ServerSetup.backups:type_name -> hoist.v1.ScheduledBackups
+	6,  // 6: hoist.v1.MembersResponse.members:type_name -> hoist.v1.Member
+	22, // 7: hoist.v1.MembersResponse.position:type_name -> hoist.v1.Position
+	22, // 8: hoist.v1.JoinResponse.position:type_name -> hoist.v1.Position
+	22, // 9: hoist.v1.RemoveResponse.position:type_name -> hoist.v1.Position
+	22, // 10: hoist.v1.TransferResponse.position:type_name -> hoist.v1.Position
+	17, // 11: hoist.v1.KeyringResponse.servers:type_name -> hoist.v1.ServerKeys
+	22, // 12: hoist.v1.KeyringResponse.position:type_name -> hoist.v1.Position
+	22, // 13: hoist.v1.FinalizeResponse.position:type_name -> hoist.v1.Position
+	22, // 14: hoist.v1.SnapshotResponse.position:type_name -> hoist.v1.Position
+	0,  // 15: hoist.v1.ClusterService.Status:input_type -> hoist.v1.ClusterStatusRequest
+	7,  // 16: hoist.v1.ClusterService.Members:input_type -> hoist.v1.MembersRequest
+	9,  // 17: hoist.v1.ClusterService.Join:input_type -> hoist.v1.JoinRequest
+	11, // 18: hoist.v1.ClusterService.Remove:input_type -> hoist.v1.RemoveRequest
+	13, // 19: hoist.v1.ClusterService.Transfer:input_type -> hoist.v1.TransferRequest
+	20, // 20: hoist.v1.ClusterService.Snapshot:input_type -> hoist.v1.SnapshotRequest
+	18, // 21: hoist.v1.ClusterService.Finalize:input_type -> hoist.v1.FinalizeRequest
+	15, // 22: hoist.v1.ClusterService.Keyring:input_type -> hoist.v1.KeyringRequest
+	1,  // 23: hoist.v1.ClusterService.Status:output_type -> hoist.v1.ClusterStatusResponse
+	8,  // 24: hoist.v1.ClusterService.Members:output_type -> hoist.v1.MembersResponse
+	10, // 25: hoist.v1.ClusterService.Join:output_type -> hoist.v1.JoinResponse
+	12, // 26: hoist.v1.ClusterService.Remove:output_type -> hoist.v1.RemoveResponse
+	14, // 27: hoist.v1.ClusterService.Transfer:output_type -> hoist.v1.TransferResponse
+	21, // 28: hoist.v1.ClusterService.Snapshot:output_type -> hoist.v1.SnapshotResponse
+	19, // 29: hoist.v1.ClusterService.Finalize:output_type -> hoist.v1.FinalizeResponse
+	16, // 30: hoist.v1.ClusterService.Keyring:output_type -> hoist.v1.KeyringResponse
+	23, // [23:31] is the sub-list for method output_type
+	15, // [15:23] is the sub-list for method input_type
+	15, // [15:15] is the sub-list for extension type_name
+	15, // [15:15] is the sub-list for extension extendee
+	0,  // [0:15] is the sub-list for field type_name
 }
 
 func init() { file_hoist_v1_cluster_proto_init() }
@@ -1816,14 +1907,14 @@ func file_hoist_v1_cluster_proto_init() {
 		return
 	}
 	file_hoist_v1_common_proto_init()
-	file_hoist_v1_cluster_proto_msgTypes[4].OneofWrappers = []any{}
+	file_hoist_v1_cluster_proto_msgTypes[5].OneofWrappers = []any{}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
 		File: protoimpl.DescBuilder{
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_hoist_v1_cluster_proto_rawDesc), len(file_hoist_v1_cluster_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   21,
+			NumMessages:   22,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

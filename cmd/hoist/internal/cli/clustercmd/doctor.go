@@ -136,6 +136,7 @@ func diagnose(ctx context.Context, n *remote.Node) ([]cluster.Finding, error) {
 	for _, m := range s.GetMembers() {
 		e.checkMember(m, s.GetLeader() != "")
 	}
+	e.checkStateSize(s.GetStateSize())
 	e.checkSnapshots(responded)
 	production := responded.inProduction()
 	e.checkSetup(production)

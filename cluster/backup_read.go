@@ -1,0 +1,120 @@
+package cluster
+
+import (
+	"bufio"
+	"bytes"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"math"
+
+	"github.com/hoistflags/hoist/fsm"
+	"github.com/hoistflags/hoist/fsm/model"
+)
+
+// backupParts is a backup file that matches the digest in its manifest.
+type backupParts struct {
+	manifest        Manifest
+	state, archives *io.SectionReader
+}
+
+func invalidBackupError(format string, args ...any) error {
+	return &model.Error{Kind: model.KindMalformed, Op: "read backup", Detail: fmt.Sprintf(format, args...)}
+}
+
+// splitBackup checks a backup against its manifest.
+func splitBackup(file *io.SectionReader) (backupParts, error) {
+	line, err := bufio.NewReaderSize(fromStart(file), maxManifest).ReadSlice('\n')
+	if err != nil && !errors.Is(err, io.EOF) && !errors.Is(err, bufio.ErrBufferFull) {
+		return backupParts{}, fmt.Errorf("read backup: %w", err)
+	}
+	var m Manifest
+	if err != nil || json.Unmarshal(line, &m) != nil || m.Format == 0 {
+		return backupParts{}, invalidBackupError(
+			"invalid backup file: decompress or decrypt it first, or create one with `hoist cluster backup FILE`")
+	}
+	if m.Format != backupFormat {
+		return backupParts{}, invalidBackupError(
+			"unsupported backup format %d: this release reads format %d; use the release that created the backup", m.Format, backupFormat)
+	}
+	size := file.Size() - int64(len(line))
+	content := io.NewSectionReader(file, int64(len(line)), size)
+	digest, err := sha256Of(content)
+	if err != nil {
+		return backupParts{}, fmt.Errorf("read backup: %w", err)
+	}
+	if digest != m.SHA256 {
+		return backupParts{}, invalidBackupError("the backup was truncated or modified: "+
+			"the SHA-256 of its %d bytes of content does not match the manifest (%d bytes); use another copy", size, m.Size)
+	}
+	if m.ArchiveSize != 0 && (m.ArchiveSize < skippableHeader || m.ArchiveSize > size) {
+		return backupParts{}, invalidBackupError("invalid archive_size %d in the manifest: use another copy", m.ArchiveSize)
+	}
+	stateSize := size - m.ArchiveSize
+	return backupParts{m, io.NewSectionReader(content, 0, stateSize), io.NewSectionReader(content, stateSize, m.ArchiveSize)}, nil
+}
+
+// checkState returns the error for the result of loading or verifying the state.
+func (b backupParts) checkState(domainHash string, err error) error {
+	if err != nil {
+		return invalidBackupError("cannot load the state: %v", err)
+	}
+	if domainHash != b.manifest.DomainHash {
+		return invalidBackupError("the state has domain hash %s, but the manifest specifies %s", domainHash, b.manifest.DomainHash)
+	}
+	return nil
+}
+
+func (b backupParts) load() (*fsm.State, error) {
+	store := fsm.NewStore()
+	err := readCompressed(fromStart(b.state), store.Load)
+	if err := b.checkState(store.State().DomainHash(), err); err != nil {
+		return nil, err
+	}
+	return store.State(), nil
+}
+
+// measure returns the size of the state without loading it. It decodes and hashes every record, but compiles none.
+func (b backupParts) measure() (int64, error) {
+	summary, err := summarizeCompressed(fromStart(b.state), math.MaxUint64, reserveWithoutLimit)
+	return summary.Size, b.checkState(summary.DomainHash, err)
+}
+
+// ReadBackup checks a backup against its manifest and decodes it.
+func ReadBackup(file []byte) (Manifest, *fsm.State, error) {
+	b, err := splitBackup(sectionOf(file))
+	if err != nil {
+		return Manifest{}, nil, err
+	}
+	state, err := b.load()
+	if err != nil {
+		return Manifest{}, nil, err
+	}
+	return b.manifest, state, nil
+}
+
+func sectionOf(file []byte) *io.SectionReader {
+	return io.NewSectionReader(bytes.NewReader(file), 0, int64(len(file)))
+}
+
+// VerifyBackup returns the error that ReadBackup would return, without building the state. As for a snapshot, a lack of memory never
+// prevents it: definitions are then only hashed.
+func (n *Node) VerifyBackup(file *io.SectionReader) error {
+	b, err := splitBackup(file)
+	if err != nil {
+		return err
+	}
+	need, release := n.machine.verifier.claim()
+	defer release()
+	var memoryErr error
+	summary, err := summarizeCompressed(fromStart(b.state), 0, func(bytes int64) error {
+		memoryErr = need(bytes)
+		return memoryErr
+	})
+	if memoryErr != nil {
+		_, err = b.measure()
+		return err
+	}
+	return b.checkState(summary.DomainHash, err)
+}

@@ -1,0 +1,65 @@
+package cluster
+
+import (
+	"errors"
+	"math"
+	"sync/atomic"
+
+	"github.com/hoistflags/hoist/internal/admission/quota"
+)
+
+// quotaMonitor tracks the quota of the cluster, and warns if the state exceeds that of this server.
+type quotaMonitor struct {
+	node     *Node
+	gate     quota.Gate
+	smallest atomic.Pointer[quota.Quota] // among the other servers; nil before the first poll
+}
+
+// StateQuota returns the smallest quota among this server and the last reports of the other members. It never blocks.
+func (n *Node) StateQuota() quota.Quota {
+	own := n.cfg.StateQuota
+	own.Server = n.cfg.NodeName
+	if other := n.quota.smallest.Load(); other != nil {
+		return own.Smaller(*other)
+	}
+	return own
+}
+
+// update reads the quotas from the last polls. A member that is down keeps its quota, because it must load the state when it returns.
+func (m *quotaMonitor) update() {
+	var smallest quota.Quota
+	for _, s := range m.node.servers() {
+		reported := m.node.peers.reports.get(string(s.ID)).state.Quota
+		reported.Server = m.node.membership.nameOrID(string(s.ID))
+		smallest = smallest.Smaller(reported)
+	}
+	m.smallest.Store(&smallest)
+}
+
+// warnBeforeLoad logs a warning if the newest stored snapshot exceeds this server's quota, and reports whether it did. If the load then
+// exhausts the memory, the kernel ends the process, which cannot log the cause any more.
+func (m *quotaMonitor) warnBeforeLoad() bool {
+	if m.node.cfg.StateQuota.Bytes == 0 {
+		return false
+	}
+	list, err := m.node.stores.Snapshots.List()
+	if err != nil || len(list) == 0 { // the load reports each error in this function
+		return false
+	}
+	_, content, err := m.node.stores.Snapshots.Open(list[0].ID)
+	if err != nil {
+		return false
+	}
+	summary, err := summarizeCompressed(content, math.MaxUint64, reserveWithoutLimit)
+	return errors.Join(err, content.Close()) == nil && m.warnIfExceeded(summary.Size)
+}
+
+func (m *quotaMonitor) warnIfExceeded(size int64) bool {
+	own := m.node.cfg.StateQuota
+	if !own.IsExceededBy(size) {
+		return false
+	}
+	m.node.log.Warn("the state exceeds this server's quota: writes that grow it are rejected, and the server may run out of memory",
+		"size", quota.FormatSize(size), "quota", quota.FormatSize(own.Bytes), "fix", own.Remedy(size))
+	return true
+}

@@ -1,0 +1,97 @@
+package quota
+
+import (
+	"errors"
+	"fmt"
+	"sync/atomic"
+
+	"github.com/hoistflags/hoist/fsm"
+	"github.com/hoistflags/hoist/fsm/model"
+	"github.com/hoistflags/hoist/internal/format/phrase"
+)
+
+// KindExceeded is the kind of a rejection. Large requests that do not fit into memory have the same kind and code.
+const KindExceeded model.Kind = "TOO_LARGE"
+
+// IsRejection reports whether an error from the leader means that a write has exceeded the quota.
+func IsRejection(err error) bool {
+	e, ok := errors.AsType[*model.Error](err)
+	return ok && e.Kind == KindExceeded
+}
+
+// Gate admits the writes of a leader. It counts the growth of those that are not applied yet, so that concurrent writes cannot exceed the
+// quota together. It takes no locks. The zero value is ready for use.
+type Gate struct{ pending atomic.Int64 }
+
+// Admit returns an error if a proposal would grow the state beyond the quota. Otherwise the caller must call release once, when the
+// proposal has been applied or has failed.
+func (g *Gate) Admit(q Quota, current func() *fsm.State, p *fsm.Proposal) (release func(), err error) {
+	growth := limitedGrowth(q, current(), p)
+	if growth <= 0 {
+		return func() {}, nil
+	}
+	// A write is applied before it is released, so reading the state last never misses one.
+	pending := g.pending.Add(growth)
+	release = func() { g.pending.Add(-growth) }
+	if size := current().Size() + pending; q.IsExceededBy(size) {
+		release()
+		return nil, q.writeError(size-growth, size)
+	}
+	return release, nil
+}
+
+// limitedGrowth returns by how much a proposal grows the state, or 0 if the quota does not apply to it.
+func limitedGrowth(q Quota, state *fsm.State, p *fsm.Proposal) int64 {
+	if q.Bytes == 0 || fsm.IsStage(p.Command) { // a staged write is checked as a whole, at its commit
+		return 0
+	}
+	command, err := fsm.DecodeCommand(p.Command)
+	if err != nil || isExempt(state, p.Actor, command) { // admission has rejected a command that does not decode
+		return 0
+	}
+	if _, isRetry := state.StoredOutcome(p); isRetry {
+		return 0
+	}
+	growth, err := state.Growth(p, command)
+	if err != nil { // the log must store this error for retries
+		return 0
+	}
+	return growth
+}
+
+// CheckDryRun returns the error with which the leader would reject a command that turns before into after.
+func (q Quota) CheckDryRun(before, after *fsm.State, by model.Actor, command fsm.Command) error {
+	if after.Size() <= before.Size() || !q.IsExceededBy(after.Size()) || isExempt(before, by, command) {
+		return nil
+	}
+	return q.writeError(before.Size(), after.Size())
+}
+
+// MayReject reports whether a command is subject to the quota, and could exceed it by adding the given bytes.
+func (q Quota) MayReject(state *fsm.State, by model.Actor, command fsm.Command, growth int64) bool {
+	return q.IsExceededBy(state.Size()+growth) && !isExempt(state, by, command)
+}
+
+func (q Quota) writeError(before, after int64) error {
+	return q.rejection("accept", "the write", q.Remedy(after), fmt.Sprintf(
+		"it would grow the state from %s to %s, and the quota of server %s is %s", FormatSize(before), FormatSize(after), q.Server,
+		FormatSize(q.Bytes)))
+}
+
+// CheckRestore returns an error if the state in a backup exceeds both the quota and the running state.
+func (q Quota) CheckRestore(running, restored int64) error {
+	if !q.IsExceededBy(restored) || restored <= running {
+		return nil
+	}
+	remedy := q.Remedy(restored)
+	if q.Source != FromSetting {
+		remedy += "; the setting state_quota overrides the quota, at the risk that servers run out of memory"
+	}
+	return q.rejection("restore", "the backup", remedy, fmt.Sprintf(
+		"nothing was restored, because its state has %s and the quota of server %s is %s", FormatSize(restored), q.Server,
+		FormatSize(q.Bytes)))
+}
+
+func (Quota) rejection(op, target, remedy, cause string) error {
+	return &model.Error{Kind: KindExceeded, Code: phrase.CodeMemoryNeeded, Op: op, Target: target, Detail: cause + "; " + remedy}
+}

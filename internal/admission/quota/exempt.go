@@ -1,0 +1,76 @@
+package quota
+
+import (
+	"bytes"
+	"iter"
+	"slices"
+
+	"github.com/hoistflags/hoist/fsm"
+	"github.com/hoistflags/hoist/fsm/model"
+	"github.com/hoistflags/hoist/internal/admission/priority"
+)
+
+// isExempt reports whether a command passes whatever the size of the state. That holds for mitigations, for the writes that end one, for
+// removals, and for what running rollouts and access to the cluster need. A command that contains others is judged by its content.
+func isExempt(state *fsm.State, by model.Actor, command fsm.Command) bool {
+	all := func(commands iter.Seq[fsm.Command]) bool {
+		for c := range commands {
+			if !isExempt(state, model.Actor{}, c) {
+				return false
+			}
+		}
+		return true
+	}
+	switch c := command.(type) {
+	case fsm.Batch:
+		return all(slices.Values(c.Commands))
+	case fsm.Commit:
+		return all(state.StagedCommands(c))
+	case fsm.OpenChange:
+		return len(c.Commands) > 0 && all(slices.Values(c.Commands))
+	case fsm.TransitionChange:
+		_, change, ok := state.Change(c.Tenant, c.ID)
+		switch {
+		case c.Move == fsm.ChangeActionCancel, c.Move == fsm.ChangeActionReject, c.Move == fsm.ChangeActionRollback,
+			ok && (change.Kind == fsm.ChangeReview || change.Reverts != ""),
+			ok && len(change.Commands()) > 0 && all(slices.Values(change.Commands())):
+			return true
+		case c.Move == fsm.ChangeActionDue: // the cluster only executes what a user has requested
+			return priority.Of(state, c) > priority.Supporting
+		}
+
+	case fsm.Kill, fsm.Unkill, fsm.SetEnabled, fsm.Unfreeze, fsm.SwitchSchedule, fsm.EndGuard, fsm.ResolveGuard,
+		fsm.BootstrapToken, fsm.CreateToken,
+		fsm.SetArchived, fsm.DeleteFlag, fsm.DeleteSegment, fsm.DeleteEnvironment, fsm.DeleteTenant, fsm.DeleteExperiment, fsm.DeleteMetric,
+		fsm.DeleteRoute, fsm.DeleteTemplate, fsm.DeleteNotificationTarget:
+		return true
+	case fsm.EditMembers:
+		return len(c.Add) == 0
+	case fsm.TransitionRollout:
+		return c.Move != model.RolloutActionRetry
+	case fsm.PutFlag:
+		if onlyEnables(state, c) {
+			return true
+		}
+	}
+	return by.Kind == model.ActorSystem || priority.Of(state, command) > priority.Ordinary
+}
+
+// onlyEnables reports whether a whole definition, as flag files and Terraform send it, differs from the stored one only by being enabled.
+func onlyEnables(state *fsm.State, c fsm.PutFlag) bool {
+	env, ok := state.Environment(c.Tenant, c.Environment)
+	if !ok || c.Flag == nil || !c.Flag.Enabled {
+		return false
+	}
+	stored, ok := env.Flag(c.Flag.Key)
+	if !ok {
+		return false
+	}
+	before := state.Decode(stored)
+	if before.Enabled {
+		return false
+	}
+	disabled := *c.Flag.WithRanges(before)
+	disabled.Enabled = false
+	return bytes.Equal(disabled.Canonical(), stored.Record)
+}

@@ -79,6 +79,13 @@ groups:
         annotations:
           summary: "p99 fsync latency on {{ $labels.instance }} is {{ $value | humanizeDuration }}"
           runbook_url: https://github.com/hoistflags/hoist/blob/main/docs/alerts.md#hoistdiskslow
+      - alert: HoistStateNearQuota
+        expr: hoist_state_size_bytes / (hoist_state_quota_bytes > 0) >= 0.8
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "the state on {{ $labels.instance }} has {{ $value | humanizePercentage }} of its quota; beyond it, writes that grow the state are rejected"
+          runbook_url: https://github.com/hoistflags/hoist/blob/main/docs/alerts.md#hoiststatenearquota
       - alert: HoistClockWrong
         expr: abs(hoist_clock_offset_seconds) > 1
         for: 5m

@@ -205,6 +205,27 @@ tests:
         alertname: HoistDiskSlow
   - interval: 1m
     input_series:
+      - {series: 'hoist_state_size_bytes{instance="a:7700",job="hoist"}', values: '80x10'}
+      - {series: 'hoist_state_quota_bytes{instance="a:7700",job="hoist"}', values: '100x10'}
+    alert_rule_test:
+      - eval_time: 6m
+        alertname: HoistStateNearQuota
+        exp_alerts:
+          - exp_labels: {severity: warning, instance: "a:7700", job: hoist}
+            exp_annotations:
+              summary: "the state on a:7700 has 80% of its quota; beyond it, writes that grow the state are rejected"
+              runbook_url: https://github.com/hoistflags/hoist/blob/main/docs/alerts.md#hoiststatenearquota
+  - interval: 1m
+    input_series:
+      - {series: 'hoist_state_size_bytes{instance="a:7700",job="hoist"}', values: '79x10'}
+      - {series: 'hoist_state_quota_bytes{instance="a:7700",job="hoist"}', values: '100x10'}
+      - {series: 'hoist_state_size_bytes{instance="b:7700",job="hoist"}', values: '79x10'}
+      - {series: 'hoist_state_quota_bytes{instance="b:7700",job="hoist"}', values: '0x10'}
+    alert_rule_test:
+      - eval_time: 6m
+        alertname: HoistStateNearQuota
+  - interval: 1m
+    input_series:
       - {series: 'hoist_clock_offset_seconds{instance="a:7700",job="hoist"}', values: '-3x10'}
     alert_rule_test:
       - eval_time: 6m

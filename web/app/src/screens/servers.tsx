@@ -1,5 +1,5 @@
 // The Servers section of Settings: the cluster's fault tolerance and the health of each server.
-import type { ClusterStatusResponseJson } from "../api/hoist/v1/cluster_pb";
+import type { ClusterStatusResponseJson, StateSizeJson } from "../api/hoist/v1/cluster_pb";
 import { counted } from "../format";
 import { Icon, formatSpan } from "../parts/basics";
 import { cluster, staleSeconds, pollError, unreachableServers } from "../store";
@@ -31,6 +31,23 @@ function describeHealth(m: { health?: string; lastContactMs?: string }): string 
   return "unreachable";
 }
 
+function StateSize({ bytes = "0", quota = "0", quotaServer, remedy }: StateSizeJson) {
+  const mebibytes = (value: string) => `${(Number(value) / 2 ** 20).toFixed(1)}\u00a0MiB`;
+  if (Number(quota) === 0) {
+    return <p class="muted">The state has {mebibytes(bytes)}, and no quota.</p>;
+  }
+  const percent = Math.floor((100 * Number(bytes)) / Number(quota));
+  const use = `The state has ${mebibytes(bytes)}, ${percent}\u00a0% of its quota of ${mebibytes(quota)}`;
+  if (!remedy) {
+    return <p class="muted">{use}.</p>;
+  }
+  return (
+    <p class="killed">
+      {use} on {quotaServer}. Changes that would exceed it are rejected, but kills still work. To raise the quota, {remedy}.
+    </p>
+  );
+}
+
 export function Servers() {
   const status = cluster.value;
   if (!status) {
@@ -55,6 +72,7 @@ export function Servers() {
   return (
     <Section title="Servers" about={tolerance(status)}>
       {isUpgrading(status) && <p>An upgrade is in progress: {status.upgrade}</p>}
+      {status.stateSize && <StateSize {...status.stateSize} />}
       <div class="scroll" role="region" tabIndex={0} aria-label="List of servers">
         <table class="table server-table">
           <thead>

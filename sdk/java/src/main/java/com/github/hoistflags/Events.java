@@ -164,7 +164,7 @@ final class Events {
     }
     try {
       logger.log(System.Logger.Level.WARNING, line);
-    } catch (RuntimeException e) {
+    } catch (RuntimeException | Error e) {
       System.err.println(line);
     }
   }

@@ -108,9 +108,7 @@ final class Follower {
       double pauseMs;
       try {
         pauseMs = follow();
-      } catch (IOException
-          | RuntimeException
-          | OutOfMemoryError e) { // Kills must arrive again once memory is free.
+      } catch (IOException | RuntimeException | Error e) {
         if (wasSuperseded()) {
           continue;
         }

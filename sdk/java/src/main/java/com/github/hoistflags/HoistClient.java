@@ -504,7 +504,8 @@ public final class HoistClient implements AutoCloseable {
           ? listed
           : copy.environment().evaluate(flag, context.root, usable, exposures);
     } catch (RuntimeException
-        | StackOverflowError e) { // For example, a JVM in FIPS mode has no MD5.
+        | StackOverflowError
+        | LinkageError e) { // For example, a JVM in FIPS mode has no MD5.
       return Result.failure(ErrorCode.GENERAL, e.toString());
     }
   }

@@ -68,7 +68,7 @@ final class KillFinder {
     try {
       Flag flag = new Flag(new String(record.body(), StandardCharsets.UTF_8));
       return flag.key.equals(record.name()) && (flag.isKilled() || flag.isDisabled()) ? flag : null;
-    } catch (IllegalArgumentException | StackOverflowError unreadable) {
+    } catch (IllegalArgumentException | Error unreadable) {
       return null; // It is reported when the difference is applied.
     }
   }

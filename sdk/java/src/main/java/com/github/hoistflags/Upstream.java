@@ -69,12 +69,12 @@ final class Upstream implements Backend {
     cache = options.cacheFile == null ? null : new CacheFile(options, replica, events);
     restored = cache != null && cache.restore();
 
-    workers.start(follower::run);
-    workers.start(replica::watchAge);
-    workers.start(tracker::run);
+    workers.keepRunning(follower::run);
+    workers.keepRunning(replica::watchAge);
+    workers.keepRunning(tracker::run);
     if (usage != null) {
-      workers.start(usage::run);
-      workers.start(requests::run);
+      workers.keepRunning(usage::run);
+      workers.keepRunning(requests::run);
     }
     if (cache != null) {
       Duration cacheWait =

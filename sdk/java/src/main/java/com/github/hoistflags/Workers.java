@@ -10,6 +10,7 @@ import java.util.concurrent.TimeUnit;
 /** The daemon threads of one client. */
 final class Workers {
   private static final int STOP_WAIT_MS = 500;
+  private static final int RESTART_AFTER_MS = 1000;
 
   private final ExecutorService pool =
       Executors.newCachedThreadPool(task -> daemon(task, "hoist-worker"));
@@ -45,6 +46,30 @@ final class Workers {
           });
     } catch (RejectedExecutionException stopped) {
       return CompletableFuture.completedFuture(null);
+    }
+  }
+
+  /** Like {@link #start}, and restarts the job whenever it throws. */
+  Future<?> keepRunning(Job job) {
+    return start(
+        () -> {
+          while (true) {
+            try {
+              job.run();
+              return;
+            } catch (RuntimeException | Error e) {
+              warnOfRestart(e);
+            }
+            Thread.sleep(RESTART_AFTER_MS);
+          }
+        });
+  }
+
+  private void warnOfRestart(Throwable failure) {
+    try {
+      events.warn("restart", "a background task failed, and is restarted: " + failure);
+    } catch (OutOfMemoryError stillShort) {
+      // The warning needs memory, and the restart must not depend on it.
     }
   }
 

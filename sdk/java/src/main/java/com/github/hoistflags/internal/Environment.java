@@ -201,9 +201,13 @@ public final class Environment {
         return record == null
             ? markUnreadable(name, "unsupported schema version", lastKnown)
             : put(name, record);
-      } catch (IllegalArgumentException | StackOverflowError e) {
+      } catch (StackOverflowError e) {
+        return markUnreadable(name, "it is nested too deeply", lastKnown);
+      } catch (OutOfMemoryError e) {
+        throw e; // It is not the definition's fault, so the next stream delivers it again.
+      } catch (IllegalArgumentException | Error e) {
         return markUnreadable(
-            name, Objects.requireNonNullElse(e.getMessage(), "it is nested too deeply"), lastKnown);
+            name, Objects.requireNonNullElse(e.getMessage(), e.toString()), lastKnown);
       }
     }
 

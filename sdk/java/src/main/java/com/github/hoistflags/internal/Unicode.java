@@ -70,6 +70,10 @@ final class Unicode {
 
   private static Map<String, String> load() {
     try (InputStream in = Unicode.class.getResourceAsStream("unicode.txt")) {
+      if (in == null) {
+        throw new LinkageError(
+            "the resource com/github/hoistflags/internal/unicode.txt is missing; package it with the application");
+      }
       return new String(in.readAllBytes(), StandardCharsets.US_ASCII)
           .lines()
           .filter(line -> !line.startsWith("#"))

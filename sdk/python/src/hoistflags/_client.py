@@ -14,6 +14,7 @@ from dataclasses import dataclass, replace
 from functools import partial, update_wrapper
 from typing import TYPE_CHECKING, Any
 
+from . import _uwsgi
 from ._asgi import ASGIApp, ASGIRequest
 from ._attributes import check_attribute_names, check_units
 from ._background import Stop, spawn
@@ -92,6 +93,8 @@ class _Threads:
             self.follower.report_status()
 
     def stop(self, deadline: float) -> None:
+        if self._stopped.forked:  # without fork hooks: the threads and the stream belong to the parent
+            return
         self.follower.stop()  # not joined: it may be connecting, and has nothing to flush
         self._stopped.set()
         self._live.wake()
@@ -185,8 +188,6 @@ class Client(Getters):
         start = Start(live, cache, cache_wait) if cache else None
         source = _Source(servers, cache, start, identity if report_use else None, sample_contexts, attributes, units)
         self._setup(live, source, when_stale, hooks)
-        if (uwsgi := sys.modules.get("uwsgi")) and uwsgi.worker_id() == 0 and uwsgi.masterpid() in (0, os.getpid()):
-            live.warn("uwsgi", "uWSGI skips Python's fork hooks, so its workers will receive no changes; start it with --lazy-apps")
         self._start()
 
     def _setup(self, live: Live, source: _Source | None, when_stale: WhenStale, hooks: Iterable[Hook]) -> None:
@@ -432,8 +433,11 @@ class Client(Getters):
     def _start(self) -> None:
         self._live.closed = self._warn_when_stale = False
         if self._source:
+            if skips_hooks := _uwsgi.forks_without_hooks():
+                self._live.warn("uwsgi", _uwsgi.WARNING)
             if identity := self._source.identity:
                 self._session = Session(self._live, identity, self._session, self._record)
+                self._session.confirms = not skips_hooks
             self._threads = _Threads(self._live, self._source, self._session)
             self._reporter = self._threads.reporter
             if self._counts_requests:

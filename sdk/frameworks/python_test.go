@@ -35,6 +35,9 @@ func TestPython_CountsRequests(t *testing.T) {
 		"exception":    {status: 500, kind: failed, logged: `method=GET path="/<name>" status=500`},
 		"lost-thread":  {status: 200, kind: outside},
 		"bound-thread": {status: 200, kind: healthy},
+
+		"restful-not-found": {status: 404, kind: clientError},
+		"restful-marked":    {status: 404, kind: failed},
 	})
 	fastAPICases := wsgiCases.without("signalled-exception").with(errorHandlerCases).with(cases{
 		"exception":      {status: 500, kind: failed, logged: `method=GET path="/{name}"`},

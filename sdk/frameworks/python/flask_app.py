@@ -1,8 +1,9 @@
 import contextvars
 from concurrent.futures import ThreadPoolExecutor
 
-from flask import Flask, redirect, request
+from flask import Flask, abort, redirect, request
 from flask.typing import ResponseReturnValue
+from flask_restful import Api, Resource
 
 from cases import STATUSES, HandledError, evaluate, flags, stream_lines, work
 
@@ -20,6 +21,19 @@ def show_handled_error(_: Exception) -> ResponseReturnValue:
 @app.errorhandler(500)
 def show_unhandled_error(_: Exception) -> ResponseReturnValue:
     return "sorry", 200 if request.path == "/signalled-exception" else 500
+
+
+class MissingOrder(Resource):
+    """Flask-RESTful sends Flask's exception signal also for expected errors."""
+
+    def get(self, name: str) -> None:
+        evaluate(f"restful-{name}")
+        if name == "marked":
+            flags.fail_request()
+        abort(404)
+
+
+Api(app).add_resource(MissingOrder, "/restful-<name>")
 
 
 @app.get("/<name>")

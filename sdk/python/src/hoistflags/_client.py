@@ -318,7 +318,7 @@ class Client(Getters):
         While no rollout compares requests, it only calls app.
         """
         self._announce_requests()
-        connect_exception_signals(self._record_unhandled_exception)
+        connect_exception_signals(self._record_exception_signal)
         live = self._live
 
         def application(environ: Any, start_response: Any) -> Iterable[bytes]:
@@ -334,7 +334,7 @@ class Client(Getters):
     def asgi_middleware(self, app: ASGIApp) -> ASGIApp:
         """Like wsgi_middleware, for ASGI. In FastAPI and Starlette, write app.add_middleware(flags.asgi_middleware)."""
         self._announce_requests()
-        connect_exception_signals(self._record_unhandled_exception)
+        connect_exception_signals(self._record_exception_signal)
         live = self._live
 
         async def application(scope: Any, receive: Any, send: Any) -> None:
@@ -361,10 +361,10 @@ class Client(Getters):
         if (counter := self._request_counter()) and (request := counter.current.get()):
             request.fail()
 
-    def _record_unhandled_exception(self, *_: object, **__: object) -> None:
+    def _record_exception_signal(self, *_: object, **__: object) -> None:
         request = counter.current.get() if (counter := self._request_counter()) else None
         if isinstance(request, HTTPRequest) and not request.errors_expected:
-            request.fail()
+            request.exception_signalled = True
 
     def _request_counter(self) -> RequestCounter | None:
         return reporter.requests if (reporter := self._reporter) else None

@@ -28,7 +28,14 @@ class HTTPRequest(Request):
 
     is_http = True
     errors_expected = False  # the application has learned that the caller has left, so an exception is no failure
+    exception_signalled = False
     _environ: Mapping[str, Any] = MappingProxyType({})  # in ASGI, the scope
+
+    def end(self) -> None:
+        """Count the request. Flask-RESTful and Flask-RESTX also signal the exceptions to which they respond with 4xx."""
+        if self.exception_signalled and not 400 <= self.status <= 499:
+            self.fail()
+        super().end()
 
     def observe_grpc_status(self, value: object) -> None:
         """Record the value of the header or trailer grpc-status."""

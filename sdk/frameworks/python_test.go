@@ -4,6 +4,8 @@ import (
 	"os/exec"
 	"strings"
 	"testing"
+
+	"github.com/stretchr/testify/require"
 )
 
 const python = "../../bin/frameworks/python/bin/python"
@@ -49,6 +51,8 @@ func TestPython_CountsRequests(t *testing.T) {
 	}
 	monitored := newRow("fastapi-sentry-opentelemetry", uvicorn+"fastapi_app:application", fastAPICases, fastAPILine)
 	monitored.env = append(monitored.env, "MONITORED=1")
+	_, celeryHandlers, _ := strings.Cut(guideBlock(t, "python", "task_prerun"), "import Task, signals")
+	require.NotEmpty(t, celeryHandlers)
 
 	testFrameworks(t, "python", []framework{
 		newRow("django", gunicorn+"django_app:application", wsgiCases, "application = flags.wsgi_middleware(application)"),
@@ -64,6 +68,10 @@ func TestPython_CountsRequests(t *testing.T) {
 			"ok":             {status: 200, kind: healthy},
 			"exception":      {status: 500, kind: failed},
 			"server-timeout": {status: 500, kind: failed},
-		}, "with flags.count_request(): return super().__call__(*args, **kwargs)", `app = Celery("shop", task_cls=CountedTask)`),
+			"retry":          {status: 500, kind: failed},
+			"ignored":        {status: 200, kind: healthy},
+			"commit-failed":  {status: 500, kind: failed},
+			"invalid-result": {status: 500, kind: failed},
+		}, celeryHandlers),
 	})
 }

@@ -2,38 +2,64 @@
 
 import os
 import signal
+import sqlite3
 import threading
+import time
+from contextlib import ExitStack, closing
 from typing import Any
 from wsgiref.simple_server import make_server
 
 from celery import Celery, Task, signals
+from celery.exceptions import Ignore
 
 from cases import evaluate, flags
 
 
-class CountedTask(Task):
-    def __call__(self, *args: Any, **kwargs: Any) -> Any:
-        with flags.count_request():
-            return super().__call__(*args, **kwargs)
+@signals.task_prerun.connect
+def begin_job(task: Task, **_: object) -> None:
+    task.request.hoist_job = ExitStack()
+    task.request.hoist_job.enter_context(flags.count_request())
 
 
-app = Celery("shop", task_cls=CountedTask)
+@signals.task_postrun.connect
+def end_job(task: Task, state: str | None, **_: object) -> None:
+    with task.request.hoist_job:
+        if state not in ("SUCCESS", "IGNORED"):
+            flags.fail_request()
+
+
+app = Celery("shop")
 app.conf.update(broker_url="memory://", result_backend=f"file://{os.environ['RESULTS']}")
 
 
 @app.task(bind=True)
-def run_case(task: Task, name: str) -> None:
+def run_case(task: Task, name: str) -> object:
     evaluate(name)
-    assert task.request.id  # the task class keeps Celery's own context
     if name == "exception":
         raise RuntimeError("a bug")
     if name == "server-timeout":
         signal.raise_signal(signal.SIGUSR1)  # the signal of the soft time limit
+    if name == "retry":
+        raise task.retry(countdown=3600)
+    if name == "ignored":
+        task.update_state(state="SUCCESS")
+        raise Ignore
+    if name == "commit-failed":
+        violate_deferred_constraint()
+    return object() if name == "invalid-result" else None
+
+
+def violate_deferred_constraint() -> None:
+    with closing(sqlite3.connect(":memory:")) as database, database:
+        database.execute("PRAGMA foreign_keys = ON")
+        database.execute("CREATE TABLE orders (id PRIMARY KEY, parent REFERENCES orders DEFERRABLE INITIALLY DEFERRED)")
+        database.execute("INSERT INTO orders VALUES (1, 2)")
 
 
 def submit(environ: dict[str, Any], start_response: Any) -> list[bytes]:
     result = run_case.delay(environ["PATH_INFO"][1:])
-    result.get(propagate=False, disable_sync_subtasks=False)
+    while result.state == "PENDING":
+        time.sleep(0.05)
     start_response("200 OK" if result.successful() else "500 Internal Server Error", [])
     return []
 

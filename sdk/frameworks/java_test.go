@@ -17,12 +17,12 @@ func TestJava_CountsRequests(t *testing.T) {
 		},
 		sources: []string{
 			"pom.xml", "src/main/resources/application.properties", "src/test/resources/config/application.properties",
-			"src/main/java/example/Cases.java", "src/main/java/example/FailOnError.java",
+			"src/main/java/example/Cases.java", "src/main/java/example/FailOnError.java", "src/main/java/example/InvoiceJob.java",
 		},
 		guideLines: []string{
 			guideBlock(t, "java", "hoistflags-spring-boot-starter"), guideBlock(t, "java", "hoist.addr="),
 			guideBlock(t, "java", "hoist.test-mode="), guideBlock(t, "java", "class FailOnError"),
-			"flags.countRequest(() ->", "flags.failRequest()",
+			guideBlock(t, "java", "class InvoiceJob"), "flags.failRequest()",
 		},
 		afterExit: func(t *testing.T) { assert.FileExists(t, cacheFile) },
 		cases: httpCases.with(errorHandlerCases).with(loggingCases).with(cases{
@@ -34,6 +34,9 @@ func TestJava_CountsRequests(t *testing.T) {
 			"async-decorated": {status: 200, kind: failed},
 			"async-outliving": {status: 200, kind: outside},
 			"async-job":       {status: 200, kind: failed, jobs: 1},
+
+			"job-committed":     {status: 200, kind: healthy, jobs: 1},
+			"job-commit-failed": {status: 200, kind: failed, jobs: 1},
 		}),
 	}})
 }

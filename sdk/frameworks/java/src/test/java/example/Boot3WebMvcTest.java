@@ -2,5 +2,5 @@ package example;
 
 import org.springframework.boot.test.autoconfigure.web.servlet.WebMvcTest;
 
-@WebMvcTest
+@WebMvcTest(Cases.class)
 class Boot3WebMvcTest extends WebMvcSlice {}

@@ -2,5 +2,5 @@ package example;
 
 import org.springframework.boot.webmvc.test.autoconfigure.WebMvcTest;
 
-@WebMvcTest
+@WebMvcTest(Cases.class)
 class Boot4WebMvcTest extends WebMvcSlice {}

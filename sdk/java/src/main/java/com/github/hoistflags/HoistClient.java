@@ -300,7 +300,8 @@ public final class HoistClient implements AutoCloseable {
   /**
    * Runs a job on this thread as one request, and returns its result. If the job throws, it has
    * failed, or is abandoned if it was interrupted or cancelled. If it returns a {@link
-   * CompletionStage}, the request ends with that stage.
+   * CompletionStage}, the request ends with that stage. Commit inside the job, because a later
+   * failure is not counted.
    */
   public <T, E extends Throwable> T countRequest(Job<T, E> job) throws E {
     Request request = Request.beginJob(announceRequestCounting());

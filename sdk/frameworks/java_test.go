@@ -20,7 +20,7 @@ func TestJava_CountsRequests(t *testing.T) {
 			"src/main/java/example/Cases.java", "src/main/java/example/FailOnError.java", "src/main/java/example/InvoiceJob.java",
 		},
 		guideLines: []string{
-			guideBlock(t, "java", "hoistflags-spring-boot-starter"), guideBlock(t, "java", "hoist.addr="),
+			guideBlock(t, "java", "hoistflags-spring-boot-starter"), guideBlock(t, "java", "spring.application.name="),
 			guideBlock(t, "java", "hoist.test-mode="), guideBlock(t, "java", "class FailOnError"),
 			guideBlock(t, "java", "class InvoiceJob"), "flags.failRequest()",
 		},
@@ -32,6 +32,7 @@ func TestJava_CountsRequests(t *testing.T) {
 			"callable":        {status: 200, kind: healthy},
 			"async-awaited":   {status: 500, kind: failed, logged: `path="/async-awaited"`},
 			"async-decorated": {status: 200, kind: failed},
+			"async-future":    {status: 200, kind: healthy},
 			"async-outliving": {status: 200, kind: outside},
 			"async-job":       {status: 200, kind: failed, jobs: 1},
 

@@ -1,5 +1,7 @@
 package example;
 
+import java.io.IOException;
+import java.io.UncheckedIOException;
 import org.slf4j.MDC;
 import org.springframework.boot.SpringApplication;
 import org.springframework.boot.autoconfigure.SpringBootApplication;
@@ -28,6 +30,11 @@ public class Application {
       return () -> {
         try (var scope = MDC.putCloseable("tenant", tenant)) {
           task.run();
+          if ("async-future".equals(tenant)) {
+            Cases.waitAtGate(tenant); // The decorator outlives the request.
+          }
+        } catch (IOException e) {
+          throw new UncheckedIOException(e);
         }
       };
     };

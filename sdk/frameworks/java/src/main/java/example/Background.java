@@ -1,6 +1,7 @@
 package example;
 
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.Future;
 import java.util.function.Supplier;
 import org.springframework.scheduling.annotation.Async;
 import org.springframework.stereotype.Component;
@@ -11,6 +12,11 @@ public class Background {
   @Async
   public void start(Runnable work) {
     work.run();
+  }
+
+  @Async
+  public Future<String> submit(Supplier<String> work) {
+    return CompletableFuture.completedFuture(work.get());
   }
 
   @Async

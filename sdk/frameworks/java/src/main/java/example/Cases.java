@@ -103,6 +103,13 @@ class Cases {
     return background.compute(() -> evaluateAndThrow("async-awaited"));
   }
 
+  @GetMapping("/async-future")
+  String awaitFuture() throws Exception {
+    try (var scope = MDC.putCloseable("tenant", "async-future")) {
+      return background.submit(() -> evaluate("async-future")).get();
+    }
+  }
+
   @GetMapping("/async-outliving")
   String startEndlessTask() {
     CompletableFuture<String> evaluated = new CompletableFuture<>();
@@ -148,7 +155,7 @@ class Cases {
     throw new IllegalStateException("broken with " + evaluate(name));
   }
 
-  private static void waitAtGate(String name) throws IOException {
+  static void waitAtGate(String name) throws IOException {
     URI.create(System.getenv("HOIST_ADDR") + "/gate/" + name).toURL().openStream().close();
   }
 }

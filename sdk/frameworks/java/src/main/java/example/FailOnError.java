@@ -6,9 +6,11 @@ import ch.qos.logback.classic.spi.ILoggingEvent;
 import ch.qos.logback.core.UnsynchronizedAppenderBase;
 import com.github.hoistflags.HoistClient;
 import org.slf4j.LoggerFactory;
+import org.springframework.context.annotation.Lazy;
 import org.springframework.stereotype.Component;
 
 @Component
+@Lazy(false)
 class FailOnError extends UnsynchronizedAppenderBase<ILoggingEvent> {
   private final HoistClient flags;
 

@@ -15,6 +15,10 @@ import java.util.List;
 import java.util.concurrent.Callable;
 import java.util.concurrent.Future;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
+import org.mockito.Mockito;
+import org.springframework.boot.LazyInitializationBeanFactoryPostProcessor;
 import org.springframework.boot.autoconfigure.AutoConfigurations;
 import org.springframework.boot.test.context.runner.ApplicationContextRunner;
 import org.springframework.boot.test.context.runner.WebApplicationContextRunner;
@@ -22,6 +26,7 @@ import org.springframework.boot.web.servlet.FilterRegistrationBean;
 import org.springframework.core.task.AsyncTaskExecutor;
 import org.springframework.core.task.SimpleAsyncTaskExecutor;
 import org.springframework.core.task.TaskDecorator;
+import org.springframework.core.task.support.TaskExecutorAdapter;
 import org.springframework.scheduling.concurrent.ThreadPoolTaskExecutor;
 
 class StarterTest {
@@ -38,7 +43,10 @@ class StarterTest {
         .run(app -> assertThat(app).getFailure().hasMessageContaining("hoist.test-mode=true"));
     runner
         .withPropertyValues("hoist.addr=127.0.0.1:0", "hoist.offline-file=flags.json")
-        .run(app -> assertThat(app).getFailure().hasMessageContaining("are both set"));
+        .run(app -> assertThat(app).getFailure().hasMessageContaining("HOIST_ADDR"));
+    runner
+        .withPropertyValues("hoist.offline-file=classpath:absent.json")
+        .run(app -> assertThat(app).getFailure().hasMessageContaining("hoist.offline-file"));
   }
 
   @Test
@@ -51,12 +59,13 @@ class StarterTest {
     }
   }
 
-  @Test
-  void offlineFile_isServedWithAndWithoutTestMode() {
+  @ParameterizedTest
+  @ValueSource(strings = {"src/test/resources/flags.json", "classpath:flags.json"})
+  void offlineFile_isServedWithAndWithoutTestMode(String location) {
     for (boolean testMode : List.of(false, true)) {
       new ApplicationContextRunner()
           .withConfiguration(STARTER)
-          .withPropertyValues("hoist.offline-file=src/test/resources/flags.json")
+          .withPropertyValues("hoist.offline-file=" + location)
           .withPropertyValues("hoist.test-mode=" + testMode)
           .run(app -> assertThat(evaluate(app.getBean(HoistClient.class))).isTrue());
     }
@@ -98,10 +107,71 @@ class StarterTest {
     assertBindsRequest(new ThreadPoolTaskExecutor() {}, false);
   }
 
-  private void assertBindsRequest(AsyncTaskExecutor executor, boolean expected) {
+  @Test
+  void decorator_getsTheSubmittedFuture() {
+    List<Runnable> decorated = new ArrayList<>();
+    ThreadPoolTaskExecutor pool = new ThreadPoolTaskExecutor();
+    pool.setTaskDecorator(
+        task -> {
+          decorated.add(task);
+          return task;
+        });
+    Runnable plain = () -> {};
+    runner
+        .withPropertyValues("hoist.test-mode=true")
+        .withBean(AsyncTaskExecutor.class, () -> pool)
+        .run(
+            app -> {
+              HoistClient flags = app.getBean(HoistClient.class);
+              Future<?> submitted = flags.countRequest(() -> pool.submit(plain));
+              flags.countRequest(() -> pool.execute(plain));
+              assertThat(decorated).containsExactly((Runnable) submitted, plain);
+            });
+  }
+
+  @Test
+  void bindExecutors_turnsTheChangeOff() {
+    assertBindsRequest(new ThreadPoolTaskExecutor(), true, "hoist.bind-executors=true");
+    assertBindsRequest(new ThreadPoolTaskExecutor(), false, "hoist.bind-executors=false");
+    assertBindsRequest(new SimpleAsyncTaskExecutor(), false, "hoist.bind-executors=off");
+  }
+
+  @Test
+  void executorThatCannotBeInspected_isSkipped() {
+    ThreadPoolTaskExecutor mock = Mockito.mock(ThreadPoolTaskExecutor.class);
+    runner
+        .withPropertyValues("hoist.test-mode=true")
+        .withBean(ThreadPoolTaskExecutor.class, () -> mock)
+        .run(app -> assertThat(app).hasNotFailed());
+    Mockito.verify(mock, Mockito.never()).setTaskDecorator(Mockito.any());
+  }
+
+  @Test
+  void wrappedPool_bindsRequestWithTheGuidesLine() {
+    HoistClient flags = new TestFlags().client();
+    ThreadPoolTaskExecutor pool = new ThreadPoolTaskExecutor();
+    pool.setTaskDecorator(flags::bindRequest);
+    pool.initialize();
+    assertBindsRequest(new TaskExecutorAdapter(pool), true);
+    pool.shutdown();
+  }
+
+  @Test
+  void failOnError_isCreatedDespiteLazyInitialization() {
+    runner
+        .withPropertyValues("hoist.test-mode=true")
+        .withInitializer(
+            app -> app.addBeanFactoryPostProcessor(new LazyInitializationBeanFactoryPostProcessor()))
+        .withUserConfiguration(FailOnError.class)
+        .run(app -> assertThat(app.getBeanFactory().containsSingleton("failOnError")).isTrue());
+  }
+
+  private void assertBindsRequest(
+      AsyncTaskExecutor executor, boolean expected, String... properties) {
     Runnable probe = () -> {}; // Outside a request, bindRequest returns its argument.
     runner
         .withPropertyValues("hoist.test-mode=true")
+        .withPropertyValues(properties)
         .withBean(AsyncTaskExecutor.class, () -> executor)
         .run(
             app -> {

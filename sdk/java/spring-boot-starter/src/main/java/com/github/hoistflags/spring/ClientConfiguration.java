@@ -30,7 +30,7 @@ class ClientConfiguration {
     }
     HoistClient client =
         HoistClient.start(properties.toOptions(environment.getProperty("spring.application.name")));
-    if (properties.offlinePath() != null) {
+    if (properties.isOffline()) {
       LOG.warn("hoist.offline-file is set, so no change or kill reaches this process");
     }
     try {

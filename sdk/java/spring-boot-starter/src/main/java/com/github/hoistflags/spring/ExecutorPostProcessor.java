@@ -1,7 +1,6 @@
 package com.github.hoistflags.spring;
 
 import com.github.hoistflags.HoistClient;
-import java.util.Objects;
 import java.util.concurrent.Future;
 import java.util.concurrent.ThreadPoolExecutor;
 import java.util.function.Consumer;
@@ -18,7 +17,8 @@ import org.springframework.scheduling.concurrent.ThreadPoolTaskExecutor;
 /**
  * Adds {@link HoistClient#bindRequest} to the decorator of each executor bean. A TaskDecorator bean
  * would not reach the application's own executors, and Spring Boot 3 applies no decorator if it
- * finds two.
+ * finds two. The binding encloses the result of the application's decorator, which therefore gets
+ * the task as it was submitted.
  *
  * <p>Subclasses and pools with a custom rejection handler are left unchanged, because they can
  * depend on the class of a task, as a priority queue does.
@@ -30,12 +30,14 @@ final class ExecutorPostProcessor implements BeanPostProcessor, SmartInitializin
   private static final String DECORATOR_FIELD = "taskDecorator";
 
   private final ObjectProvider<HoistClient> provider;
+  private final boolean enabled;
 
   /** Null during the start, because a post-processor must not create other beans early. */
   private volatile HoistClient client;
 
-  ExecutorPostProcessor(ObjectProvider<HoistClient> provider) {
+  ExecutorPostProcessor(ObjectProvider<HoistClient> provider, boolean enabled) {
     this.provider = provider;
+    this.enabled = enabled;
   }
 
   @Override
@@ -45,10 +47,21 @@ final class ExecutorPostProcessor implements BeanPostProcessor, SmartInitializin
 
   @Override
   public Object postProcessAfterInitialization(Object bean, String name) {
-    if (bean instanceof ThreadPoolTaskExecutor pool && isStandardPool(pool)) {
-      extendDecorator(pool, name, pool::setTaskDecorator);
-    } else if (bean.getClass() == SimpleAsyncTaskExecutor.class) {
-      extendDecorator(bean, name, ((SimpleAsyncTaskExecutor) bean)::setTaskDecorator);
+    if (!enabled) {
+      return bean;
+    }
+    try {
+      if (bean instanceof ThreadPoolTaskExecutor pool && isStandardPool(pool)) {
+        extendDecorator(pool, pool::setTaskDecorator);
+      } else if (bean.getClass() == SimpleAsyncTaskExecutor.class) {
+        extendDecorator(bean, ((SimpleAsyncTaskExecutor) bean)::setTaskDecorator);
+      }
+    } catch (RuntimeException e) { // A mock, a pool that is not initialized, or a missing field.
+      LOG.warn(
+          "cannot inspect the executor "
+              + name
+              + ", so it is left unchanged; wrap its tasks in bindRequest: "
+              + e);
     }
     return bean;
   }
@@ -59,27 +72,20 @@ final class ExecutorPostProcessor implements BeanPostProcessor, SmartInitializin
             == ThreadPoolExecutor.class;
   }
 
-  private void extendDecorator(Object executor, String name, Consumer<TaskDecorator> setter) {
-    DirectFieldAccessor fields = new DirectFieldAccessor(executor);
-    if (!fields.isReadableProperty(DECORATOR_FIELD)) {
-      LOG.warn("cannot read the decorator of " + name + "; wrap its tasks in bindRequest");
-      return;
-    }
+  private void extendDecorator(Object executor, Consumer<TaskDecorator> setter) {
     TaskDecorator existing =
-        fields.getPropertyValue(DECORATOR_FIELD) instanceof TaskDecorator found
+        new DirectFieldAccessor(executor).getPropertyValue(DECORATOR_FIELD)
+                instanceof TaskDecorator found
             ? found
             : task -> task;
-    // bindRequest must see a future to know when it is done. Any other task may be of a class that
-    // the application's decorator looks for.
-    setter.accept(
-        task ->
-            task instanceof Future
-                ? existing.decorate(bindRequest(task))
-                : bindRequest(existing.decorate(task)));
+    setter.accept(task -> bindRequest(task, existing.decorate(task)));
   }
 
-  private Runnable bindRequest(Runnable task) {
-    // A mock of the client returns null.
-    return client == null ? task : Objects.requireNonNullElse(client.bindRequest(task), task);
+  /** Returns the decorated task, bound to this thread's request if there is one. */
+  private Runnable bindRequest(Runnable task, Runnable decorated) {
+    Runnable unbound =
+        task instanceof Future<?> future ? new DecoratedFuture<>(decorated, future) : decorated;
+    Runnable bound = client == null ? null : client.bindRequest(unbound); // A mock returns null.
+    return bound == null || bound == unbound ? decorated : bound;
   }
 }

@@ -1,11 +1,16 @@
 package com.github.hoistflags.spring;
 
 import com.github.hoistflags.Options;
+import java.io.IOException;
+import java.io.InputStream;
+import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.List;
 import org.springframework.boot.context.properties.ConfigurationProperties;
 import org.springframework.boot.context.properties.bind.DefaultValue;
+import org.springframework.core.io.DefaultResourceLoader;
+import org.springframework.util.StringUtils;
 
 /**
  * The properties of the starter's client.
@@ -40,14 +45,15 @@ record HoistProperties(
 
   /** Returns the client's options, or throws IllegalArgumentException. */
   Options toOptions(String defaultApplication) {
-    boolean offline = offlinePath() != null;
+    boolean offline = isOffline();
     if (addr.isEmpty() && !offline) {
       throw new IllegalArgumentException(
-          "hoist.addr is not set: set it and hoist.token, or set hoist.offline-file;"
-              + " in tests, set hoist.test-mode=true to get the defaults in your code");
+          "hoist.addr is not set: set it and hoist.token, or the variables HOIST_ADDR and HOIST_TOKEN,"
+              + " or set hoist.offline-file; in tests, set hoist.test-mode=true to get the defaults in your code");
     } else if (!addr.isEmpty() && offline) {
       throw new IllegalArgumentException(
-          "hoist.addr and hoist.offline-file are both set: remove one, or give it an empty value");
+          "hoist.addr and hoist.offline-file are both set: remove one, or give it an empty value;"
+              + " the variable HOIST_ADDR overrides hoist.addr, so unset it too");
     }
     return Options.builder()
         .addr(String.join(",", addr))
@@ -58,7 +64,7 @@ record HoistProperties(
             application == null || application.isBlank() ? defaultApplication : application)
         .cacheFile(offline ? null : toPath(cacheFile))
         .offlineFile(offlinePath())
-        .caFile(toPath(caFile))
+        .caFile(toReadablePath("hoist.ca-file", caFile))
         .startTimeout(startTimeout)
         .units(units)
         .exposureAttributes(exposureAttributes)
@@ -66,9 +72,13 @@ record HoistProperties(
         .build();
   }
 
+  boolean isOffline() {
+    return StringUtils.hasText(offlineFile);
+  }
+
   /** Returns the offline file, or null. */
   Path offlinePath() {
-    return toPath(offlineFile);
+    return toReadablePath("hoist.offline-file", offlineFile);
   }
 
   /** Omits the token. */
@@ -77,7 +87,21 @@ record HoistProperties(
     return "HoistProperties[addr=" + addr + "]";
   }
 
+  /** A resource may be inside a jar, so it is copied to a temporary file. */
+  private static Path toReadablePath(String property, String location) {
+    if (location == null || !location.matches("(classpath|file):.*")) {
+      return toPath(location);
+    }
+    try (InputStream in = new DefaultResourceLoader().getResource(location).getInputStream()) {
+      Path copy = Files.createTempFile(property + "-", null);
+      copy.toFile().deleteOnExit();
+      return Files.write(copy, in.readAllBytes());
+    } catch (IOException e) {
+      throw new IllegalArgumentException("cannot read " + property + ": " + e.getMessage(), e);
+    }
+  }
+
   private static Path toPath(String name) {
-    return name == null || name.isBlank() ? null : Path.of(name);
+    return StringUtils.hasText(name) ? Path.of(name) : null;
   }
 }

@@ -48,6 +48,7 @@ export class Client {
   #closed = false;
   /** Set from the first `close` until the warning about it. */
   #warnWhenStale = false;
+  readonly #closeAtExit = () => void this.close();
 
   /**
    * Starts a client and waits until it has flags. On timeout, closes the client and rejects with the cause. A Next.js server never loads
@@ -73,6 +74,7 @@ export class Client {
     this.#whenStale = WHEN_STALE[options.whenStale ?? "stale"];
     this.#hooks = options.hooks?.length ? [...options.hooks] : undefined;
     this.#startTimeoutMs = options.startTimeoutMs ?? 10_000;
+    if (options.autoClose) process.once("beforeExit", this.#closeAtExit);
   }
 
   /**
@@ -242,6 +244,7 @@ export class Client {
 
   /** Unsubscribes, sends pending events and usage, and saves the cache file, so that the process can exit. Evaluations keep working. */
   close(): Promise<void> {
+    process.off("beforeExit", this.#closeAtExit);
     if (!this.#closed && !(this.#source instanceof Offline)) {
       this.#closed = this.#warnWhenStale = true;
       this.#hooks = [...(this.#hooks ?? []), () => this.#checkClosed()]; // as a hook, the check costs an open client nothing

@@ -1,7 +1,7 @@
 import type { Agent } from "node:http";
 import type { Context, Result } from "./evaluator/index.js";
 
-/** The options of a client. Only `addr` is required. */
+/** The options of a client. Only `addr` or `offlineFile` is required. */
 export interface Options {
   /** Servers or edges, such as `http://127.0.0.1:7700`: an array, or a comma-separated string. */
   addr: string | readonly string[] | undefined;
@@ -13,6 +13,8 @@ export interface Options {
   environment?: string | undefined;
   /** Stores the last known flags, for starting while no server responds. Without `environment`, the file is bound to the token. */
   cacheFile?: string | undefined;
+  /** Selects offline mode; see `OfflineOptions`. `addr` and `cacheFile` must then be undefined. */
+  offlineFile?: string | undefined;
   /**
    * How long `open` and `ready` wait for a server before they fall back to the cache file; 0 starts from it at once. They do not wait
    * once every address has refused the connection. Default: 1,000, which also replaces 0 if `tenant` is not set and the file was
@@ -53,6 +55,10 @@ export interface Options {
    * of context attributes, but not their values. False also turns off `sampleContexts`. Default: true.
    */
   reportUse?: boolean | undefined;
+  /**
+   * For scripts: the client does not keep the process alive, and closes itself once the process has nothing else to do. Default: false.
+   */
+  autoClose?: boolean | undefined;
   /** For your own certificate authority, a client certificate or a proxy: `new https.Agent({ ca })`. */
   agent?: Agent | undefined;
   /** Default: the console. */
@@ -120,7 +126,7 @@ const milliseconds = (least: number): Check => [
   (value) => typeof value === "number" && value >= least && value <= 2e9,
 ];
 
-const CHECKS: Record<keyof Options | "offlineFile", Check> = {
+const CHECKS: Record<keyof Options, Check> = {
   addr: ["a URL or a list of URLs", (value) => [value].flat().every(isText)],
   token: header,
   tenant: header,
@@ -145,6 +151,7 @@ const CHECKS: Record<keyof Options | "offlineFile", Check> = {
   instance: name,
   sampleContexts: boolean,
   reportUse: boolean,
+  autoClose: boolean,
   agent: ["an http.Agent", has("addRequest")],
   logger: ["an object with a method warn", has("warn")],
 };
@@ -152,8 +159,12 @@ const CHECKS: Record<keyof Options | "offlineFile", Check> = {
 /** Throws a TypeError that names the invalid option. It omits the value, which may be a secret. */
 export function checkOptions(options: Options | OfflineOptions): void {
   const { addr, cacheFile } = (options ?? {}) as Partial<Options>;
-  if (isOffline(options) && (addr || cacheFile)) throw new TypeError("hoist: offlineFile cannot be combined with addr or cacheFile");
-  if (!isOffline(options) && !addr) throw new TypeError('hoist: addr is required, as in { addr: "http://127.0.0.1:7700" }');
+  if (isOffline(options) && (addr || cacheFile)) {
+    throw new TypeError("hoist: offlineFile cannot be combined with addr or cacheFile; set only one source of flags");
+  }
+  if (!isOffline(options) && !addr) {
+    throw new TypeError('hoist: addr is required, as in { addr: "http://127.0.0.1:7700" }; to run without a server, set offlineFile');
+  }
   for (const [name, value] of Object.entries(options)) {
     if (!Object.hasOwn(CHECKS, name)) {
       throw new TypeError(`hoist: the option ${JSON.stringify(name)} is unknown; there are ${Object.keys(CHECKS).join(", ")}`);

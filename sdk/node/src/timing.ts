@@ -1,8 +1,17 @@
 import { setTimeout as sleep } from "node:timers/promises";
 
+/**
+ * Keeps the process alive until the returned function is called. The timers of `pause`, `startWatchdog` and `within` do not, because they
+ * belong to background work.
+ */
+export function holdProcess(): () => void {
+  const timer = setInterval(() => {}, 2e9);
+  return () => clearInterval(timer);
+}
+
 /** Sleeps, and returns false if the signal aborted. */
 export function pause(ms: number, signal: AbortSignal): Promise<boolean> {
-  return sleep(ms, undefined, { signal }).then(
+  return sleep(ms, undefined, { signal, ref: false }).then(
     () => !signal.aborted,
     () => false,
   );
@@ -26,7 +35,7 @@ export function startWatchdog(ms: number, onTimeout: (frozen: boolean) => void):
   const deadline = performance.now() + ms;
   let frozen = false;
   let timer: NodeJS.Timeout;
-  const schedule = (now: number) => (timer = setTimeout(check, Math.min(WATCHDOG_TICK_MS, deadline - now), now));
+  const schedule = (now: number) => (timer = setTimeout(check, Math.min(WATCHDOG_TICK_MS, deadline - now), now).unref());
   function check(scheduledAt: number): void {
     const now = performance.now();
     frozen ||= now - scheduledAt > 2 * WATCHDOG_TICK_MS;
@@ -55,7 +64,7 @@ export async function within<T>(ms: number, parent: AbortSignal, call: (signal: 
   parent.throwIfAborted();
   const limit = new AbortController();
   const abort = () => limit.abort();
-  const timer = setTimeout(abort, ms);
+  const timer = setTimeout(abort, ms).unref();
   parent.addEventListener("abort", abort);
   try {
     return await call(limit.signal);

@@ -17,7 +17,7 @@ import { Server, ServerError } from "./server.js";
 import type { Source } from "./source.js";
 import { DEFAULT_CACHE_WAIT_MS, Start } from "./start.js";
 import { StatusReporter } from "./status.js";
-import { deferred, pause, repeat, within } from "./timing.js";
+import { deferred, holdProcess, pause, repeat, within } from "./timing.js";
 import { Tracker } from "./tracker.js";
 import { Usage } from "./usage.js";
 
@@ -116,6 +116,7 @@ export class Upstream implements Source {
       replica.close();
       tracker.close();
     });
+    if (!options.autoClose) this.#done = this.#done.finally(holdProcess());
   }
 
   get copy(): Copy {
@@ -167,7 +168,8 @@ export class Upstream implements Source {
 
   async flush(): Promise<boolean> {
     const idle = this.requests?.markIdle() ?? false;
-    const [taken] = await Promise.all([this.#tracker.send(), this.#usage?.send(this.#follower.server, idle), this.#reportRequests()]);
+    const sent = Promise.all([this.#tracker.send(), this.#usage?.send(this.#follower.server, idle), this.#reportRequests()]);
+    const [taken] = await sent.finally(holdProcess());
     return taken;
   }
 
@@ -177,7 +179,7 @@ export class Upstream implements Source {
     this.#status?.close();
     this.#closing.abort();
     this.#whenClosing.resolve();
-    await this.#done;
+    await this.#done.finally(holdProcess());
     clearTimeout(timer);
     this.#closed.abort();
   }

@@ -19,7 +19,7 @@ from urllib.error import HTTPError
 from wsgiref.util import FileWrapper
 
 import pytest
-from support import HEAD, PATIENCE, STAFF, Connect, Hoist, Scripted, difference, envelope, fetch, record, until
+from support import HEAD, PATIENCE, ROOT, STAFF, Connect, Hoist, Scripted, difference, envelope, fetch, record, until
 
 from hoistflags import Client
 from hoistflags.hoisttest import Flags
@@ -136,6 +136,33 @@ def test_exit_sends_no_closing_status_after_an_exception(server: Scripted, endin
     code = f"{start}\nwith flags.count_request(): flags.boolean('f', False, {STAFF})\n{ending}"
     subprocess.run([sys.executable, "-c", code], timeout=PATIENCE, check=False)
     assert (take_totals(server), count_crashes(server)) == ({"prompt": 1}, crashes)
+
+
+DJANGO_JOB = """
+import os, hoistflags
+from django.conf import settings
+from django.db import IntegrityError, connection, transaction
+
+settings.configure(DATABASES={"default": {"ENGINE": "django.db.backends.sqlite3", "NAME": ":memory:"}})
+connection.cursor().execute("CREATE TABLE orders (id PRIMARY KEY, parent REFERENCES orders DEFERRABLE INITIALLY DEFERRED)")
+flags = hoistflags.Client(os.environ["HOIST_ADDR"])
+flags.wait_current(60)
+for parent in (2, 1):
+    try:
+        with flags.count_request(), transaction.atomic():
+            flags.boolean("f", False, {"targetingKey": "ann"})
+            connection.cursor().execute("INSERT INTO orders VALUES (1, %s)", [parent])
+            print("written")
+    except IntegrityError:
+        print("retried")
+"""
+
+
+def test_count_request_encloses_a_commit_and_counts_each_attempt(server: Scripted) -> None:
+    assert "`with flags.count_request(), transaction.atomic():`" in (ROOT / "docs/guides/sdk-python.md").read_text()
+    environment = os.environ | {"HOIST_ADDR": server.addr}
+    output = subprocess.check_output([sys.executable, "-c", DJANGO_JOB], env=environment, text=True, timeout=PATIENCE)
+    assert (output.split(), take_totals(server)) == (["written", "retried", "written"], {"prompt": 2, "failed": 1})
 
 
 def test_wsgi_middleware_returns_lists_and_files_unchanged(server: Scripted, flags: Client, skipped: list[float]) -> None:

@@ -50,6 +50,13 @@ output=$(java "${quick[@]}" -cp "$jar" Shop.java 2>snippet.log) || fail "the sni
 cp guide.txt Shop.java
 output=$(HOIST_TOKEN=rejected java "${quick[@]}" -cp "$jar" Shop.java 2>snippet.log) || fail "the snippet does not start without flags"
 [[ $output = "new checkout: false"*"pageSize=10]" ]] || fail "without flags, the snippet printed: $output"
+hoist export --format sdk -f flags.json >/dev/null
+without_server=(env -u HOIST_ADDR -u HOIST_TOKEN)
+output=$("${without_server[@]}" FLAGS_FILE=flags.json java "${quick[@]}" -cp "$jar" Shop.java 2>snippet.log) ||
+	fail "the snippet does not start from a flag file"
+[[ $output = "new checkout: true"*"pageSize=20]" ]] || fail "from a flag file, the snippet printed: $output"
+! "${without_server[@]}" java "${quick[@]}" -cp "$jar" Shop.java 2>snippet.log || fail "the snippet starts without a file or an address"
+grep -q 'invalid addr' snippet.log || fail "the snippet does not name the missing address"
 
 openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -subj /CN=edge -addext subjectAltName=IP:127.0.0.1 \
 	-keyout key.pem -out ca.pem 2>openssl.log

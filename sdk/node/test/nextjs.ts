@@ -125,6 +125,9 @@ test("Next.js: the example", async (t) => {
     assert.match(build, /hoist: flag "new-checkout" was evaluated during next build/);
   });
 
+  const flagsFile = join(root, "flags.json");
+  await hoist.run(`export --format sdk -f ${flagsFile}`);
+
   await t.test("build: leaves no client behind", async () => {
     await hoist.run("flag kill banner-text --wait-for clients");
     assert.doesNotMatch(await listClients(), /^(shop|plain) /m);
@@ -189,6 +192,11 @@ test("Next.js: the example", async (t) => {
   await t.test("SIGTERM: the client closes before the server exits", async () => {
     assert.deepEqual(await next.stop(), [143, null]);
     assert.equal(await countShopClients(), 0);
+  });
+
+  await t.test("FLAGS_FILE: the application runs without a server", async (t) => {
+    const offline = await startNext(t, { ...env, HOIST_ADDR: undefined, HOIST_TOKEN: undefined, FLAGS_FILE: flagsFile });
+    await assertServed(["/", "/api/checkout"], "new checkout", offline.get);
   });
 
   await t.test("passes the linters", async () => {

@@ -11,7 +11,8 @@ test("package: works outside the checkout", async (t) => {
   const cwd = scratch();
   const hoist = await startHoist(t);
   const env = { ...process.env, HOIST_ADDR: hoist.addr, HOIST_TOKEN: hoist.token("server"), HOIST_CACHE: join(cwd, "flags"), PORT: "0" };
-  const run = (program: string, ...args: string[]) => execFileSync(program, args, { cwd, env, encoding: "utf8", timeout: 180_000 });
+  const run = (program: string, ...args: string[]) =>
+    execFileSync(program, args, { cwd, env, stdio: "pipe", encoding: "utf8", timeout: 180_000 });
   const install = (...names: string[]) => run("npm", "install", "--prefix", cwd, "--no-audit", "--no-fund", "--prefer-offline", ...names);
 
   // Without OpenFeature. The process has to end by itself once the client is closed.
@@ -50,6 +51,15 @@ test("package: works outside the checkout", async (t) => {
   assert.equal(runExample("Evaluating a flag", "await flags.close();"), "the new checkout\n20 results per page\n");
   assert.equal(runExample("OpenFeature", "console.log(String(on)); await OpenFeature.close();"), "true\n");
   assert.equal(runExample("Testing", "console.log(String(flags.boolean('new-checkout', true)));"), "false\n");
+  for (const [heading, ending, output] of [
+    ["Evaluating a flag", "", "the new checkout\n20 results per page\n"],
+    ["OpenFeature", "console.log(String(on));", "true\n"],
+  ] as const) {
+    const runWith = (variables: object) => runExample(heading, ending, (code) => `process.env = ${JSON.stringify(variables)};${code}`);
+    assert.equal(runWith({ FLAGS_FILE: "flags.json" }), output);
+    assert.throws(() => runWith({}), /addr is required.*set offlineFile/);
+    assert.throws(() => runWith({ FLAGS_FILE: "flags.json", HOIST_ADDR: hoist.addr }), /cannot be combined/);
+  }
 
   const example = join(cwd, "server.mjs");
   copyFileSync(join(repository, "examples/node-service/server.mjs"), example);

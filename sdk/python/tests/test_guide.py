@@ -45,6 +45,21 @@ def test_guide_examples_run_with_and_without_a_server(hoist: Hoist, scripted: Sc
     assert run(code, hoist.home, "", "") == "True\n"
 
 
+@pytest.mark.parametrize("heading", ["Evaluating a flag", "Django"])
+def test_guide_setup_needs_exactly_one_source(hoist: Hoist, heading: str) -> None:
+    hoist.run("export --format sdk -f flags.json --from", ROOT / "examples/shop")
+    inherited = {name: value for name, value in os.environ.items() if not name.startswith("HOIST_")}
+
+    def start(**variables: str) -> str:
+        command = [sys.executable, "-c", f"{examples(heading)[0]}print(flags.integer('cart.max-items', 0))"]
+        result = subprocess.run(command, cwd=hoist.home, env=inherited | variables, capture_output=True, text=True, check=False)
+        return (result.stderr if result.returncode else result.stdout).splitlines()[-1]
+
+    assert start(FLAGS_FILE="flags.json") == "99"
+    assert re.match("ValueError: addr .* set offline_file", start())
+    assert "cannot be combined" in start(FLAGS_FILE="flags.json", HOIST_ADDR=hoist.addr)
+
+
 @pytest.mark.parametrize(("server", "bind"), [("gunicorn", "--bind=fd://"), ("uvicorn", "--fd=")])
 def test_guide_django_closes_the_client_at_sigterm(hoist: Hoist, server: str, bind: str) -> None:
     features, wsgi, asgi = examples("Django")

@@ -168,7 +168,7 @@ class Client(Getters):
             if path is not None and not isinstance(path, (str, os.PathLike)):
                 raise ValueError(f"{name} must be a path such as '/var/lib/shop/flags', not {path!r}")
         if offline_file is not None and (addr or cache_file):
-            raise ValueError("offline_file cannot be combined with addr or cache_file")
+            raise ValueError("offline_file cannot be combined with addr or cache_file; set only one source of flags")
         if isinstance(cache_wait, bool) or not (isinstance(cache_wait, (int, float)) and cache_wait >= 0):
             raise ValueError(f"invalid cache_wait {cache_wait!r}: expected a number of seconds, 0 or more")
         for name, value in {"report_use": report_use, "sample_contexts": sample_contexts}.items():
@@ -470,7 +470,9 @@ def _addresses(addr: object) -> list[str]:
     texts = list(addr) if isinstance(addr, Iterable) and not isinstance(addr, str) else [addr]
     if all(isinstance(text, str) for text in texts) and (addresses := " ".join(map(str, texts)).replace(",", " ").split()):
         return addresses
-    raise ValueError(f"addr must name at least one server, such as 'http://10.0.0.1:7700', not {addr!r}")
+    raise ValueError(
+        f"addr must name at least one server, such as 'http://10.0.0.1:7700', not {addr!r}; without a server, set offline_file"
+    )
 
 
 _running: set[Client] = set()

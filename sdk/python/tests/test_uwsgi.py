@@ -1,6 +1,7 @@
 """uWSGI, which by default forks its workers without Python's fork hooks."""
 
 import os
+import signal
 import socket
 import sys
 from collections.abc import Iterator
@@ -22,12 +23,13 @@ def serve(hoist: Hoist, options: str) -> Iterator[str]:
     with socket.create_server(("127.0.0.1", 0)) as listener, (hoist.home / "uwsgi.log").open("w") as log:
         url = f"http://127.0.0.1:{listener.getsockname()[1]}"
         command = [sys.executable, "-Bc", "import sys, pyuwsgi; pyuwsgi.run(*sys.argv[1:])", f"--http-socket=fd://{listener.fileno()}"]
-        command += ["--module=server:app", "--enable-threads", "--die-on-term", "--worker-reload-mercy=1", *options.split()]
-        uwsgi = Popen(command, cwd=ROOT / "examples/python-service", env=environment, pass_fds=[listener.fileno()], stderr=log)
+        command += ["--module=server:app", "--enable-threads", *options.split()]
+        folder = ROOT / "examples/python-service"
+        uwsgi = Popen(command, cwd=folder, env=environment, pass_fds=[listener.fileno()], stderr=log, start_new_session=True)
     try:
         yield url
     finally:
-        uwsgi.terminate()
+        os.killpg(uwsgi.pid, signal.SIGKILL)  # without a master, no process would stop the other workers
         uwsgi.wait(PATIENCE)
 
 

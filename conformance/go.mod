@@ -14,7 +14,6 @@ require (
 require (
 	cel.dev/expr v0.25.3 // indirect
 	cloud.google.com/go/compute/metadata v0.10.0 // indirect
-	github.com/Masterminds/semver/v3 v3.5.0 // indirect
 	github.com/Microsoft/go-winio v0.6.4 // indirect
 	github.com/adhocore/gronx v1.20.4 // indirect
 	github.com/armon/go-metrics v0.4.1 // indirect

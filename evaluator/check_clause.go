@@ -4,8 +4,6 @@ import (
 	"math"
 	"slices"
 	"strings"
-
-	"github.com/Masterminds/semver/v3"
 )
 
 // checkAttribute validates an attribute reference.
@@ -159,7 +157,7 @@ func (c *checker) clauseValue(at fieldPath, clause *Clause, want valueType, v Va
 			c.add(at, "value.date", "write a date as 2026-12-31T00:00:00Z, or as milliseconds since 1970")
 		}
 	case versionValues:
-		if v.kind != KindString || !validVersion(v.text, clause.Coerce) {
+		if _, ok := parseVersion(v.text, clause.Coerce); v.kind != KindString || !ok {
 			c.add(at, "value.version", "not a semantic version such as 2.1.0 or 2.1.0-rc.1")
 		}
 	case prefixValues:
@@ -178,31 +176,4 @@ func (c *checker) clauseValue(at fieldPath, clause *Clause, want valueType, v Va
 		}
 		c.checkKey(at, v.text)
 	}
-}
-
-// validVersion reports whether Masterminds/semver accepts text. In strict mode, missing minor and patch numbers are padded first. In loose
-// mode, surrounding spaces and one leading v or V are removed first.
-func validVersion(text string, loose bool) bool {
-	if loose {
-		text = trimLoose(text)
-		if strings.HasPrefix(text, "v") {
-			return false // NewVersion would accept a second v
-		}
-		_, err := semver.NewVersion(text)
-		return err == nil
-	}
-	_, err := semver.StrictNewVersion(padVersion(text))
-	return err == nil
-}
-
-// padVersion completes 2 and 2.1 to 2.0.0 and 2.1.0.
-func padVersion(text string) string {
-	core, rest := text, ""
-	if i := strings.IndexAny(text, "-+"); i >= 0 {
-		core, rest = text[:i], text[i:]
-	}
-	for range 2 - min(2, strings.Count(core, ".")) {
-		core += ".0"
-	}
-	return core + rest
 }

@@ -7,7 +7,7 @@ import (
 	"strings"
 )
 
-// maxVersion is the longest version string. It equals the limit of Masterminds/semver, which validates the values of clauses.
+// maxVersion is the longest version string. It equals the limit of Masterminds/semver, whose rules parseVersion follows.
 const maxVersion = 256
 
 // version is a semantic version without build metadata, which does not affect comparisons.

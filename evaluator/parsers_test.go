@@ -53,6 +53,56 @@ func TestParseAddress_AgreesWithNetip(t *testing.T) {
 	})
 }
 
+// validVersion reports whether Masterminds/semver accepts text. In strict mode, missing minor and patch numbers are padded first. In loose
+// mode, surrounding spaces and one leading v or V are removed first.
+func validVersion(text string, loose bool) bool {
+	if loose {
+		text = trimLoose(text)
+		if strings.HasPrefix(text, "v") {
+			return false // NewVersion would accept a second v
+		}
+		_, err := semver.NewVersion(text)
+		return err == nil
+	}
+	_, err := semver.StrictNewVersion(padVersion(text))
+	return err == nil
+}
+
+// padVersion completes 2 and 2.1 to 2.0.0 and 2.1.0.
+func padVersion(text string) string {
+	core, rest := text, ""
+	if i := strings.IndexAny(text, "-+"); i >= 0 {
+		core, rest = text[:i], text[i:]
+	}
+	for range 2 - min(2, strings.Count(core, ".")) {
+		core += ".0"
+	}
+	return core + rest
+}
+
+// Stored logs were validated with validVersion, so parseVersion must accept exactly the same strings.
+func TestParseVersion_AcceptsSameShortStringsAsMasterminds(t *testing.T) {
+	var extend func(s string, left int)
+	extend = func(s string, left int) {
+		for _, loose := range []bool{false, true} {
+			if _, ok := parseVersion(s, loose); ok != validVersion(s, loose) {
+				t.Fatalf("parseVersion(%q, %t) reports %t", s, loose, ok)
+			}
+		}
+		if left > 0 {
+			for _, next := range "01.-+v _" {
+				extend(s+string(next), left-1)
+			}
+		}
+	}
+	for _, prefix := range []string{
+		"", "1.0.", "1.0.0-a", "1844674407370955161", "18446744073709551615", "18446744073709551616", strings.Repeat("0", 254),
+		"1-" + strings.Repeat("a", 248), "1.0.0+" + strings.Repeat("a", 248),
+	} {
+		extend(prefix, 4)
+	}
+}
+
 func TestParseVersion_AgreesWithMasterminds(t *testing.T) {
 	text := stringsMatchingAny(`[vV ]{0,2}[0-9]{1,2}(\.[0-9]{1,2}){0,3}(-[0-9a-zA-Z.-]{0,8})?(\+[0-9a-z.-]{0,5})?`,
 		`(0|[1-9]{1,2})(\.(0|[1-9][0-9]?)){0,2}(-[0-9ab]{1,3}(\.[0-9ab]{1,3}){0,3})?(\+b)?`, `[0-9]{1,22}\.0\.0(-[0-9]{18,22})?`, `.{0,6}`,

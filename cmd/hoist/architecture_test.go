@@ -52,7 +52,6 @@ type restriction struct {
 }
 
 const (
-	semverModule     = "github.com/Masterminds/semver/v3"
 	strictJSONModule = "github.com/go-json-experiment/json"
 )
 
@@ -87,10 +86,10 @@ var restrictions = []restriction{
 	{folder: "internal/replay/flagrule", modules: []string{strictJSONModule}, pure: true},
 	{folder: "internal/replay/message", pure: true},
 	{folder: "evaluator", imports: []string{"evaluator", "internal/replay"},
-		modules: []string{semverModule, strictJSONModule, "github.com/twmb/murmur3"}, pure: true},
+		modules: []string{strictJSONModule, "github.com/twmb/murmur3"}, pure: true},
 	{folder: "internal/definitions", imports: packagesBelowState, modules: []string{strictJSONModule}, pure: true},
 	{folder: "fsm", imports: packagesBelowState,
-		modules: []string{semverModule, strictJSONModule, "github.com/klauspost/compress"}, pure: true},
+		modules: []string{strictJSONModule, "github.com/klauspost/compress"}, pure: true},
 	{folder: "fsm/zone", imports: noImports, modules: noImports},
 	{folder: "fsm/manifest"},
 	{

@@ -25,12 +25,13 @@ func Parse(text string) (*syntax.Regexp, error) {
 		// An unknown class in its place makes the parser report an earlier error first.
 		const unknown = `\p{?}`
 		_, err := syntax.Parse(text[:at[0]]+unknown, syntax.Perl)
-		if invalid, ok := errors.AsType[*syntax.Error](err); ok && invalid.Expr == unknown {
+		var invalid *syntax.Error
+		if errors.As(err, &invalid) && invalid.Expr == unknown {
 			invalid.Expr = text[at[0]:at[1]]
 		}
 		return nil, err
 	}
-	return syntax.Parse(text, syntax.Perl)
+	return syntax.Parse(forParser(text), syntax.Perl)
 }
 
 // unsupportedScripts holds the normalized names of the scripts that Go 1.26 rejects: those that are newer than Unicode 15, and those whose

@@ -62,5 +62,5 @@ func Compile(text string) (*regexp.Regexp, error) {
 	if size.onePassBytes > maxOnePassBytes {
 		text = "()" + text
 	}
-	return regexp.Compile(text)
+	return regexp.Compile(forParser(text))
 }

@@ -12,6 +12,7 @@ package hoisttest
 import (
 	"context"
 	"encoding/json"
+	"fmt"
 	"slices"
 	"sync"
 	"testing"
@@ -22,10 +23,10 @@ import (
 	"github.com/hoistflags/hoist/transport/client"
 )
 
-// Flags is an in-memory client for one test. It is safe for concurrent use.
+// Flags is an in-memory client for tests. It is safe for concurrent use.
 type Flags struct {
 	*client.Client
-	t    testing.TB
+	t    failureReporter
 	live *evaluator.Live
 
 	mu    sync.Mutex
@@ -34,9 +35,25 @@ type Flags struct {
 	loaded sync.Map // the *evaluator.Compiled of each flag from a file, by key
 }
 
-// New returns an empty set of flags.
-func New(t testing.TB) *Flags {
-	t.Helper()
+// failureReporter is the part of testing.TB that reports invalid input.
+type failureReporter interface {
+	Helper()
+	Fatalf(format string, args ...any)
+}
+
+type panicReporter struct{}
+
+func (panicReporter) Helper()                           {}
+func (panicReporter) Fatalf(format string, args ...any) { panic(fmt.Sprintf(format, args...)) }
+
+// New returns an empty set of flags for one test, which fails if a method gets invalid input.
+func New(t testing.TB) *Flags { return newFlags(t) }
+
+// NewShared returns an empty set of flags that belongs to no test, as in TestMain. Its methods panic on invalid input. A value that one
+// test sets stays for the following tests.
+func NewShared() *Flags { return newFlags(panicReporter{}) }
+
+func newFlags(t failureReporter) *Flags {
 	f := &Flags{t: t, live: evaluator.NewLive(evaluator.EmptySnapshot("test"))}
 	f.Client = client.Serving(f.live, func(e client.Exposure) {
 		f.mu.Lock()

@@ -54,3 +54,20 @@ func TestObjectAs_DecodesOrReturnsTheDefault(t *testing.T) {
 	require.EqualValues(t, "TYPE_MISMATCH", flags.Exposures()[1].ErrorCode)
 	require.Equal(t, fallback, client.ObjectAs(flags.Client, "missing", fallback, nil))
 }
+
+var sharedFlags *hoisttest.Flags
+
+func TestMain(m *testing.M) {
+	sharedFlags = hoisttest.NewShared().Set("on", true)
+	m.Run()
+}
+
+func TestNewShared_ServesValuesFromTestMain(t *testing.T) {
+	require.True(t, sharedFlags.Bool("on", false, nil))
+}
+
+func TestNewShared_PanicsOnInvalidInput(t *testing.T) {
+	require.PanicsWithValue(t, "hoisttest: list: no flag serves [1]; use a bool, a string, a number or an object", func() {
+		hoisttest.NewShared().Set("list", []int{1})
+	})
+}

@@ -72,7 +72,8 @@ func (f *handshakeFailures) record(logger *slog.Logger, client net.Addr, err err
 
 // failureReason classifies a handshake error. It returns "" if the connection broke or timed out. Package tls has no types for most errors.
 func failureReason(err error) string {
-	network, isNetwork := errors.AsType[*net.OpError](err)
+	var network *net.OpError
+	isNetwork := errors.As(err, &network)
 	switch text := err.Error(); {
 	case errors.As(err, new(tls.RecordHeaderError)) && strings.Contains(text, "does not look like a TLS handshake"):
 		return reasonPlaintext

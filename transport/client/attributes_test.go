@@ -84,3 +84,9 @@ func TestOpen_RejectsInvalidUnits(t *testing.T) {
 		require.ErrorContains(t, err, "invalid Config.Units")
 	}
 }
+
+func TestOpen_NamesRemediesWithoutAddrOrOfflineFile(t *testing.T) {
+	_, err := Open(t.Context(), Config{Addr: " ", StartEmpty: true})
+	require.Regexp(t, "^invalid Config: .*Addr.*hoist dev.*OfflineFile", err)
+	require.NotContains(t, err.Error(), "Replica")
+}

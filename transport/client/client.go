@@ -50,7 +50,7 @@ type Config struct {
 	// discards events. The file's data counts as stale only if StaleAfter is set.
 	OfflineFile string
 	// CacheWait is how long Open and Ready wait for a server before they fall back to the cache file. They do not wait once every
-	// address has refused the connection. nil means 1 s; new(time.Duration(0)) starts from the file at once, unless Tenant is empty and
+	// address has refused the connection. nil means 1 s; new(time.Duration) starts from the file at once, unless Tenant is empty and
 	// the file was written with another token.
 	CacheWait *time.Duration
 	// StartEmpty makes Open return at once. Until a server responds, getters use the cache file, or return their defaults with the
@@ -140,6 +140,10 @@ func Open(ctx context.Context, cfg Config) (*Client, error) {
 	}
 	if err := replicaConfig.identity().Check(); err != nil {
 		return nil, fmt.Errorf("Config: %w", err)
+	}
+	if len(replicaConfig.Addresses) == 0 {
+		return nil, errors.New("invalid Config: set Addr to a server, such as http://127.0.0.1:7700 for hoist dev, " +
+			"or OfflineFile to a file from hoist export --format sdk")
 	}
 	replica, err := OpenReplica(replicaConfig)
 	if err != nil {

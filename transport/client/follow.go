@@ -263,7 +263,8 @@ func (r *Replica) applyFrame(a *assembly, m *hoistv1.FollowResponse, covered uin
 		known = served.KnownAt // the earlier confirmation still holds
 	}
 	if otherHistory && served.Epoch != "" && r.cache != nil {
-		r.cache.historySince.Store(new(time.Now()))
+		since := time.Now()
+		r.cache.historySince.Store(&since)
 	}
 	if a.reset {
 		r.logger.Warn("the server could not verify that the served flags are from its history; they were replaced with a snapshot",

@@ -1,7 +1,6 @@
 package client
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -132,7 +131,10 @@ func OpenReplica(cfg ReplicaConfig) (*Replica, error) {
 		r.cache = newCache(cfg)
 		r.restore()
 	}
-	cacheWait := *cmp.Or(cfg.CacheWait, new(defaultCacheWait))
+	cacheWait := defaultCacheWait
+	if cfg.CacheWait != nil {
+		cacheWait = *cfg.CacheWait
+	}
 	if r.start.otherToken && cacheWait <= 0 {
 		cacheWait = defaultCacheWait
 	}
@@ -146,14 +148,18 @@ func OpenReplica(cfg ReplicaConfig) (*Replica, error) {
 	go func() {
 		defer close(r.done)
 		var wg sync.WaitGroup
-		wg.Go(func() { r.run(ctx) })
-		wg.Go(func() { r.events.run(ctx) })
+		start := func(task func(context.Context)) {
+			wg.Add(1)
+			go func() { defer wg.Done(); task(ctx) }()
+		}
+		start(r.run)
+		start(r.events.run)
 		if r.reports != nil {
-			wg.Go(func() { r.reports.Run(ctx) })
+			start(r.reports.Run)
 		}
 		if r.cache != nil {
-			wg.Go(func() { r.runCacheSaver(ctx, saved) })
-			wg.Go(func() { r.completeStart(ctx, cacheWait) })
+			start(func(ctx context.Context) { r.runCacheSaver(ctx, saved) })
+			start(func(ctx context.Context) { r.completeStart(ctx, cacheWait) })
 		}
 		wg.Wait()
 	}()

@@ -7,7 +7,7 @@ import (
 	"github.com/hoistflags/hoist/evaluator"
 )
 
-// Position identifies the state that a Replica serves and when it was last confirmed as current.
+// Position identifies the state that a client or replica serves, and when it was last confirmed as current.
 type Position struct {
 	Epoch    string    // changes when the cluster is restored from a backup; empty: nothing is served yet
 	Revision uint64    // all changes up to this revision are served

@@ -4,7 +4,7 @@
 // An evaluation never waits for the network. Values, variants, reasons, error codes and flag metadata match the OFREP response of a server
 // at the same revision, except that OFREP reports PREREQUISITE_FAILED as DEFAULT.
 //
-//	provider := hoist.NewProvider(client.Config{Addr: "http://127.0.0.1:7700", CacheFile: "/var/lib/shop/flags"})
+//	provider := hoistprovider.NewProvider(client.Config{Addr: "http://127.0.0.1:7700", CacheFile: "/var/lib/shop/flags"})
 //	if err := openfeature.SetProviderWithContextAndWait(ctx, provider); err != nil {
 //		return err
 //	}

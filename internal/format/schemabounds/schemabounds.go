@@ -29,7 +29,8 @@ var directions = map[string]float64{
 // Clamp replaces the bounds in a flag's schema that lie beyond every value with ±(2^53-1).
 func Clamp(f *evaluator.Flag) {
 	if f.Schema != nil {
-		f.Schema = new(clamp(*f.Schema, false))
+		clamped := clamp(*f.Schema, false)
+		f.Schema = &clamped
 	}
 }
 

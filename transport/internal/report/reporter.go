@@ -161,13 +161,14 @@ func locked[T any](r *Reporter, field *T) T {
 func (r *Reporter) Run(ctx context.Context) {
 	usage := newUsageSender(r)
 	var wg sync.WaitGroup
-	wg.Go(func() { r.runStatus(ctx) })
+	wg.Add(2)
+	go func() { defer wg.Done(); r.runStatus(ctx) }()
 
 	// A report that is aborted must be sent again as a retry, which costs the server more, so it gets some time to finish.
 	sending, abort := context.WithCancel(context.WithoutCancel(ctx))
 	defer abort()
 	context.AfterFunc(ctx, func() { time.AfterFunc(closeTimeout, abort) })
-	wg.Go(func() { r.runRequests(ctx, sending) })
+	go func() { defer wg.Done(); r.runRequests(ctx, sending) }()
 	interval := sdkInterval
 	if r.cfg.Identity.Edge {
 		interval = edgeInterval
@@ -218,7 +219,8 @@ func (r *Reporter) Flush(ctx context.Context) error {
 	r.requests.MarkIdle()
 	var wg sync.WaitGroup
 	defer wg.Wait()
-	wg.Go(func() { r.sendRequests(ctx) })
+	wg.Add(1)
+	go func() { defer wg.Done(); r.sendRequests(ctx) }()
 	done := make(chan error, 1)
 	select {
 	case r.flushes <- flush{ctx, done}:

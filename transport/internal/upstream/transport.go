@@ -13,6 +13,9 @@ import (
 	"github.com/hoistflags/hoist/transport/api/hoist/v1/hoistv1connect"
 )
 
+// followTokensProcedure repeats a constant of the token service, whose generated code is not in the module hoist-go.
+const followTokensProcedure = "/hoist.v1.TokenService/Follow"
+
 // Pool is an http.RoundTripper that keeps connections open.
 type Pool interface {
 	http.RoundTripper
@@ -45,7 +48,7 @@ func (t *Transport) RoundTrip(r *http.Request) (*http.Response, error) {
 		return t.Negotiated.RoundTrip(r)
 	}
 	switch procedureOf(r.URL.Path) {
-	case hoistv1connect.SyncServiceFollowProcedure, hoistv1connect.TokenServiceFollowProcedure:
+	case hoistv1connect.SyncServiceFollowProcedure, followTokensProcedure:
 		t.subscribed.Store(true)
 		return t.subscribe(r)
 	case hoistv1connect.SyncServiceReportUseProcedure, hoistv1connect.EventServiceRecordProcedure:
@@ -69,7 +72,7 @@ func (t *Transport) subscribe(r *http.Request) (*http.Response, error) {
 		return response, nil
 	}
 	// An HTTP/2 server rejects HTTP/1.1 by failing the handshake or by closing the new connection.
-	_, untrusted := errors.AsType[*tls.CertificateVerificationError](err)
+	untrusted := errors.As(err, new(*tls.CertificateVerificationError))
 	if err != nil && (!handshake.Load() || untrusted) || r.Context().Err() != nil || r.GetBody == nil {
 		return response, err
 	}

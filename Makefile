@@ -212,6 +212,38 @@ keycloak: web build $(KEYCLOAK_HOME) ## Test single sign-on against Keycloak (ne
 
 ##@ SDKs
 
+.PHONY: package-go sdk-go same-answers-go contract-go-package contract-go-package-oldest frameworks-go-package
+package-go: ## Derive the Go SDK's module into bin/hoist-go
+	tools/package/sdk.sh go bin
+
+sdk-go: build package-go ## Compile the Go SDK's module, and run the installation and the examples of its guide against hoist
+	for module in bin/hoist-go bin/hoist-go/openfeature; do \
+		$(GO) -C $$module mod tidy -diff && $(GO) vet -C $$module -stdversion ./... || exit 1; done
+	HOIST_GO_PACKAGE=1 HOIST_BINARY=$(abspath $(BIN)) $(TEST) -count=1 -run '^TestGoGuide_' ./sdk/contract
+
+contract-go-package: SDK = go
+contract-go-package: build package-go ## Run the contract tests on the Go SDK's module
+	HOIST_GO_PACKAGE=1 $(CONTRACT) -skip '^TestGoGuide_'
+
+contract-go-package-oldest: build ## The same with Go 1.24 (downloads it)
+	@HOIST_PACKAGE_GO=$(OLDEST_SDK_GO) $(MAKE) --no-print-directory -o build contract-go-package
+
+# Each module that the applications import directly, in the version that `make frameworks` uses.
+FRAMEWORK_MODULES = GOWORK=off $(GO) list -C sdk/frameworks -m -f '{{if not (or .Main .Indirect .Replace)}}{{.Path}}@{{.Version}}{{end}}' all
+frameworks-go-package: package-go ## Run the framework tests on the Go SDK's module
+	modules=$$($(FRAMEWORK_MODULES)) && tools/gosdk/build-program.sh sdk/frameworks/go bin/frameworks/go $$modules
+	@$(MAKE) --no-print-directory -o frameworks-go frameworks SDK=go
+
+CHECK_GO_CASES = bin/cases-go/check evaluator/testdata/cases/*.json bin/cases-go/*.json
+same-answers-go: package-go ## Compare the results of the Go SDK's module with hoist's: with its oldest libraries, on Go 1.24, and with the newest
+	rm -rf bin/cases-go && $(GO) run ./sdk/randomcases $(CASE_OPTIONS) -out bin/cases-go
+	tools/gosdk/build-program.sh sdk/checkcases bin/cases-go/check
+	$(CHECK_GO_CASES)
+	HOIST_PACKAGE_GO=$(OLDEST_SDK_GO) tools/gosdk/build-program.sh sdk/checkcases bin/cases-go/check
+	$(CHECK_GO_CASES)
+	tools/gosdk/build-program.sh sdk/checkcases bin/cases-go/check github.com/go-json-experiment/json@latest
+	$(CHECK_GO_CASES)
+
 PYTHON ?= python3
 PYTHON_TOOLS = bin/sdk-$(notdir $(PYTHON))
 $(PYTHON_TOOLS): sdk/python/requirements-dev.txt
@@ -293,9 +325,10 @@ same-answers-java: $(JAVA_JAR)
 	cd sdk/java && $(MVN) surefire:test -Dtest='CasesTest#evaluate_matchesGo'
 
 CASES ?= 100000
+CASE_OPTIONS = -seed $(or $(SEED),1) -cases $(CASES)
 .PHONY: same-answers same-answers-node
 same-answers: ## Compare the results of the SDKs with those of Go, on random flags and contexts: SEED=7 CASES=1000000
-	rm -rf bin/cases && $(GO) run ./sdk/randomcases -seed $(or $(SEED),1) -cases $(CASES) -out bin/cases
+	rm -rf bin/cases && $(GO) run ./sdk/randomcases $(CASE_OPTIONS) -out bin/cases
 	@HOIST_CASES=$(CURDIR)/bin/cases $(MAKE) --no-print-directory -k -j 2 same-answers-node same-answers-python $(if $(shell command -v mvn),same-answers-java)
 
 same-answers-node: $(NODE_BUILD)
@@ -359,7 +392,7 @@ checkweb: web build web/app/node_modules/.package-lock.json ## Test the web UI i
 	cd web/app && node --test --test-force-exit browser/all.mjs
 
 # The browser tests run the web UI's snippets against the SDKs.
-checkweb: package-node package-browser $(PYTHON_TOOLS) $(if $(shell command -v mvn),$(JAVA_JAR))
+checkweb: package-go package-node package-browser $(PYTHON_TOOLS) $(if $(shell command -v mvn),$(JAVA_JAR))
 
 screenshots: build package-node web/app/node_modules/.package-lock.json ## Regenerate the screenshots of the README and the manual (needs Node and Chromium)
 	mkdir -p docs/pictures
@@ -474,7 +507,7 @@ stats-sim: ## Simulate experiments and rollouts with irregular arrivals; write f
 ##@ Release
 
 .PHONY: dist
-dist: ## Build and lint the archives, packages, images and SDKs of a release in dist/ (PLATFORMS=linux/amd64 SDKS=node for some of them)
+dist: ## Build and lint the archives, packages, images and SDKs of a release in dist/ (PLATFORMS=linux/amd64 SDKS=go for some; IMAGE=REGISTRY/hoist for the chart)
 	@VERSION='$(VERSION)' COMMIT='$(COMMIT)' tools/package/build.sh
 
 release: ## Record a release for the compatibility checks: make release COMMIT=abc1234

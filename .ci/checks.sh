@@ -33,6 +33,7 @@ check importers       changed go   npm,python3                         make_targ
 check packages        changed go   debian,root                         check_packages
 
 # The contract tests have the tightest time limits, so they come last, when the queue "go" has usually finished.
+check sdk-go          always  sdk  hoist                               make_target sdk-go
 check sdk-java        always  sdk  hoist,mvn                           make_target sdk-java
 check sdk-node        always  sdk  hoist,npm                           make_target sdk-node -o sdk-nextjs
 check sdk-python      always  sdk  hoist,python3                       make_target sdk-python
@@ -59,6 +60,10 @@ check demo            release -    hoist                               timeout 1
 check test-newest-go  release -    servers,newest-go                   make_slow_target test-newest-go modules-newest-go
 check compat-go       release -    newest-go                           make_target compat-go
 check contract-newest release -    hoist,debian,newest,newest-go,npm   make_target contract-newest
+check contract-go     release -    hoist,debian                        make_target contract-go-package
+check contract-go1.24 release -    hoist,debian                        make_target contract-go-package-oldest
+check frameworks-go   release -    -                                   make_target frameworks-go-package
+check same-answers-go release -    -                                   make_target same-answers-go
 check spring-boot-3.3 release -    mvn                                 make_target frameworks SDK=java SPRING_BOOT_3=3.3.13
 check spring-boot-3.5 release -    mvn                                 make_target frameworks SDK=java SPRING_BOOT_3=3.5.16
 check bench-kills     release -    hoist,debian,haproxy,npm,python3    make_slow_target bench-kills
@@ -78,9 +83,10 @@ paths test          go.mod go.sum Makefile
 paths tools         .ci tools/{cached,check,newest-release,test-packages}.sh
 paths rest          conformance/rest
 paths conformance   conformance/{java,node,python} examples/{proxies,react-page} README.md docs/getting-started.md \
-	docs/guides/{api,event-export,sdk-go,triggers}.md docs/operations/install.md
+	docs/guides/{api,event-export,triggers}.md docs/operations/install.md
 paths terraform     deploy/terraform
 paths chart         deploy/helm tools/package/chart.sh
+paths sdk-go        tools/gosdk docs/guides/sdk-go.md
 paths sdk-java      sdk/java sdk/spec examples/spring-service
 paths sdk-node      sdk/node sdk/spec examples/node-service
 paths sdk-python    sdk/python sdk/spec examples/python-service
@@ -98,7 +104,7 @@ paths packages      tools/package cmd/hoist/internal/dist
 # 25 minutes, so that the run still ends with its summary.
 make_target() {
 	local sdk built=(-o build)
-	for sdk in java node python browser; do
+	for sdk in go java node python browser; do
 		if has_passed "sdk-$sdk"; then built+=(-o "package-$sdk"); fi
 	done
 	timeout --foreground --verbose "${time_limit:-25m}" make --no-print-directory "${built[@]}" "$@"
@@ -136,5 +142,5 @@ run_contract_tests() {
 	if [ -d bin/runtimes/oldest ]; then make_target contract-oldest; else make_target contract; fi
 }
 
-# The checks of the other SDKs build their packages with the same script; only Java's have additional steps in a release.
-check_packages() { make_target dist PLATFORMS=linux/amd64 SDKS="$(have mvn && echo java)" && tools/package/try.sh; }
+# The checks of the other SDKs build their packages with the same script; only Go's and Java's have additional steps in a release.
+check_packages() { make_target dist PLATFORMS=linux/amd64 SDKS="go $(have mvn && echo java)" && tools/package/try.sh; }

@@ -1,6 +1,7 @@
 #!/usr/bin/env bash
 # Installs an SDK with the command in its guide, and its test service, into an empty directory: install.sh NAME DIRECTORY.
-# `make package-NAME` must have run, except for Go.
+# `make package-NAME` must have run. Go's service imports hoist's module, or with HOIST_GO_PACKAGE the module hoist-go, which the
+# toolchain HOIST_PACKAGE_GO then builds.
 set -euo pipefail
 root=$(cd "$(dirname "$0")/../.." && pwd)
 guide=$root/docs/guides/sdk-$1.md
@@ -9,7 +10,7 @@ cd "$2"
 # documented PREFIX runs the guide's first command that starts with the prefix.
 documented() {
 	local command
-	command=$(grep -m 1 "^$1 " "$guide") || { echo "no command \"$1\" in $guide" >&2; exit 1; }
+	command=$(grep -m 1 -E "^$1( |$)" "$guide") || { echo "no command \"$1\" in $guide" >&2; exit 1; }
 	eval "${command//path\/to\/hoist/\"\$root\"}"
 }
 
@@ -27,6 +28,17 @@ redirect_git_url() {
 	git config --global "url.file://$PWD/hoist.git.insteadOf" https://github.com/hoistflags/hoist
 }
 
+# publish_go_package makes the git URL of the Go SDK's module serve bin/hoist-go, with the commands of the release page.
+publish_go_package() {
+	export GIT_CONFIG_GLOBAL=$PWD/gitconfig
+	git config --global user.name test
+	git config --global user.email test@localhost
+	git config --global "url.file://$PWD/hoist-go.git.insteadOf" https://github.com/hoistflags/hoist-go
+	git init -q --bare -b main hoist-go.git
+	mkdir dist && tar -czf dist/hoist-go-1.999.0.tar.gz -C "$root/bin" hoist-go
+	grep bin/release-go "$root/docs/development/releasing.md" | v=1.999.0 sh -e
+}
+
 install_npm_package() {
 	echo '{"type": "module"}' >package.json
 	npm_config_prefer_offline=true npm_config_audit=false npm_config_fund=false documented 'npm install'
@@ -34,15 +46,27 @@ install_npm_package() {
 
 case $1 in
 go)
-	redirect_git_url
+	if [ -n "${HOIST_GO_PACKAGE:-}" ]; then
+		go run -C "$root/tools" ./gosdk program "$root/sdk/contract/goservice" "$PWD/app"
+		publish_go_package
+		package=github.com/hoistflags/hoist-go
+		if [ -n "${HOIST_PACKAGE_GO:-}" ]; then
+			PATH=$(GOTOOLCHAIN=$HOIST_PACKAGE_GO go env GOROOT)/bin:$PATH
+			export GOTOOLCHAIN=local
+			unset GOROOT
+		fi
+	else
+		mkdir app && cp "$root/sdk/contract/goservice/main.go" app
+		redirect_git_url
+		package=github.com/hoistflags/hoist/transport/client
+	fi
 	# A module cache of its own keeps the snapshot out of the user's, which serves the dependencies.
 	GOPROXY=file://$(go env GOMODCACHE)/cache/download,$(go env GOPROXY)
 	export GOPROXY GOMODCACHE=$PWD/modules GOPRIVATE=github.com/hoistflags GOSUMDB=off
 	export GOFLAGS='-trimpath -gcflags=all=-dwarf=false -tags=disable_pgv -modcacherw' GOWORK=off
-	mkdir app && cd app
-	cp "$root/sdk/contract/goservice/main.go" .
+	cd app
 	go mod init example.com/service
-	documented 'go get'
+	documented "go get $package"
 	go build -buildvcs=false -o ../service .
 	;;
 node)

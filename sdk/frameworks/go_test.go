@@ -53,21 +53,21 @@ func TestGo_CountsRequests(t *testing.T) {
 		},
 		{
 			name: "chi", command: []string{goApplication, "chi"}, sources: []string{"chi.go", "http.go"},
-			guideLines: []string{"router.Use(flags.Middleware)", "client.FailRequest(r.Context())"},
+			guideLines: []string{"router.Use(flags.Middleware)", "hoist.FailRequest(r.Context())"},
 			cases:      httpCases.with(errorHandlerCases),
 		},
 		{
 			name: "echo", command: []string{goApplication, "echo"}, sources: []string{"echo.go"},
 			guideLines: []string{
 				"e.Use(echo.WrapMiddleware(flags.Middleware))", "flags.WithContext(c.Request().Context())",
-				"client.FailRequest(c.Request().Context())",
+				"hoist.FailRequest(c.Request().Context())",
 			},
 			cases: httpCases.with(errorHandlerCases),
 		},
 		{
 			name: "gin", command: []string{goApplication, "gin"}, sources: []string{"gin.go"},
 			guideLines: []string{
-				"Handler: flags.Middleware(router)", "flags.WithContext(c.Request.Context())", "client.FailRequest(c.Request.Context())",
+				"Handler: flags.Middleware(router)", "flags.WithContext(c.Request.Context())", "hoist.FailRequest(c.Request.Context())",
 			},
 			cases: httpCases.with(errorHandlerCases).with(cases{"gin-context": {status: 200, kind: outside}}),
 		},

@@ -1,10 +1,13 @@
 #!/usr/bin/env bash
-# Builds what a release consists of into dist/: make dist [PLATFORMS="linux/amd64 darwin/arm64"] [SDKS="node python"]. The same commit and
-# the same toolchains give the same bytes. See docs/development/releasing.md.
+# Builds what a release consists of into dist/: make dist [PLATFORMS="linux/amd64 darwin/arm64"] [SDKS="go node"] [IMAGE=REGISTRY/hoist].
+# The same commit and the same toolchains give the same bytes. See docs/development/releasing.md.
 set -eu
 cd "$(dirname "$0")/../.."
 : "${VERSION:?run this by make dist}" "${COMMIT:?}"
 platforms=${PLATFORMS:-linux/amd64 linux/arm64 darwin/amd64 darwin/arm64 windows/amd64 windows/arm64}
+image=${IMAGE:-hoist}
+[[ $image =~ ^([a-z0-9.-]+(:[0-9]+)?/)?[a-z0-9._/-]+$ ]] ||
+	{ echo "invalid IMAGE \"$image\": expected a repository without a tag, such as registry.example.com/hoist" >&2; exit 2; }
 out=$PWD/dist tools=$PWD/bin/package
 stage=$(mktemp -d)
 trap 'rm -rf "$stage"' EXIT
@@ -31,14 +34,23 @@ mkdir -p "$out" "$stage/chart" "$stage/common/man" "$stage/common/completions"
 
 # By default, an SDK is skipped if its toolchain is missing. One that SDKS names must be built.
 available='' skipped=()
-for pair in node:npm browser:npm "python:${PYTHON:-python3}" java:mvn; do
+for pair in go:go node:npm browser:npm "python:${PYTHON:-python3}" java:mvn; do
 	sdk=${pair%%:*} program=${pair#*:}
 	if command -v "$program" >/dev/null; then available+=" $sdk"; else skipped+=("skip the $sdk SDK in make dist: it needs $program"); fi
 done
-for sdk in ${SDKS-$available}; do tools/package/sdk.sh "$sdk" "$out"; done
+for sdk in ${SDKS-$available}; do
+	if [ "$sdk" = go ]; then
+		tools/package/sdk.sh go "$stage"
+		"$tools/dist" archive "$out/hoist-go-$semver.tar.gz" "$stage/hoist-go"
+	else
+		tools/package/sdk.sh "$sdk" "$out"
+	fi
+done
 
 cp -r deploy/helm/hoist "$stage/chart/hoist"
 sed -i "/^#/d; s/^version: .*/version: $semver/; s/^appVersion: .*/appVersion: \"$VERSION\"/" "$stage/chart/hoist/Chart.yaml"
+sed -i "s|^  repository: hoist |  repository: $image |" "$stage/chart/hoist/values.yaml"
+grep -qF "  repository: $image " "$stage/chart/hoist/values.yaml" || { echo "image.repository not found in the chart's values.yaml" >&2; exit 1; }
 "$tools/dist" archive "$out/hoist-$semver.tgz" "$stage/chart/hoist"
 
 # What is the same on every platform

@@ -1,8 +1,8 @@
 #!/usr/bin/env bash
-# Builds the packages of one SDK with the version of this checkout, and copies them into a directory: sdk.sh node|browser|python|java DIRECTORY.
+# Builds the packages of one SDK with the version of this checkout, and copies them into a directory: sdk.sh NAME DIRECTORY.
 # The sources carry a placeholder version. The make targets package-NAME and dist run this script.
 set -euo pipefail
-[ $# = 2 ] || { echo "usage: tools/package/sdk.sh node|browser|python|java DIRECTORY" >&2; exit 2; }
+[ $# = 2 ] || { echo "usage: tools/package/sdk.sh go|node|browser|python|java DIRECTORY" >&2; exit 2; }
 mkdir -p "$2"
 out=$(cd "$2" && pwd)
 cd "$(dirname "$0")/../.."
@@ -10,6 +10,11 @@ root=$PWD stage=$(mktemp -d)
 trap 'rm -rf "$stage"' EXIT
 
 case $1 in
+go)
+	go run -C tools ./gosdk module "$root" "$(tools/version.sh)" "$stage/hoist-go"
+	rm -rf "$out/hoist-go"
+	mv "$stage/hoist-go" "$out"
+	;;
 node | browser)
 	version=$(tools/version.sh)
 	make -s "sdk/$1/node_modules/.package-lock.json"
@@ -36,7 +41,7 @@ java)
 	done
 	;;
 *)
-	echo "invalid SDK \"$1\": expected node, browser, python or java" >&2
+	echo "invalid SDK \"$1\": expected go, node, browser, python or java" >&2
 	exit 2
 	;;
 esac

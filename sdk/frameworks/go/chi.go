@@ -6,10 +6,10 @@ import (
 	"github.com/go-chi/chi/v5"
 	"github.com/go-chi/chi/v5/middleware"
 
-	"github.com/hoistflags/hoist/transport/client"
+	hoist "github.com/hoistflags/hoist/transport/client"
 )
 
-func serveChi(flags *client.Client) {
+func serveChi(flags *hoist.Client) {
 	router := chi.NewRouter()
 	router.Use(flags.Middleware)
 	router.Use(middleware.Logger, middleware.Recoverer)

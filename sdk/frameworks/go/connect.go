@@ -8,13 +8,13 @@ import (
 	"connectrpc.com/connect"
 	"google.golang.org/protobuf/types/known/wrapperspb"
 
-	"github.com/hoistflags/hoist/transport/client"
+	hoist "github.com/hoistflags/hoist/transport/client"
 )
 
 // message holds the name of a case.
 type message = wrapperspb.StringValue
 
-func serveConnect(flags *client.Client) {
+func serveConnect(flags *hoist.Client) {
 	handle := func(ctx context.Context, m *message, send func() error) error {
 		if code := runRPCCase(ctx, flags, m.GetValue(), send); code != 0 {
 			return connect.NewError(code, errors.New("broken"))
@@ -32,7 +32,7 @@ func serveConnect(flags *client.Client) {
 }
 
 // runRPCCase returns the gRPC status code of a case. send sends a message of a stream.
-func runRPCCase(ctx context.Context, flags *client.Client, name string, send func() error) connect.Code {
+func runRPCCase(ctx context.Context, flags *hoist.Client, name string, send func() error) connect.Code {
 	flags.WithContext(ctx).Bool(name, false, visitor)
 	switch name {
 	case "not-found":

@@ -7,16 +7,16 @@ import (
 	"github.com/labstack/echo/v4"
 	"github.com/labstack/echo/v4/middleware"
 
-	"github.com/hoistflags/hoist/transport/client"
+	hoist "github.com/hoistflags/hoist/transport/client"
 )
 
-func serveEcho(flags *client.Client) {
+func serveEcho(flags *hoist.Client) {
 	e := echo.New()
 	e.Use(echo.WrapMiddleware(flags.Middleware))
 	e.Use(middleware.Recover())
 	e.HTTPErrorHandler = func(err error, c echo.Context) {
 		if errors.Is(err, errHandled) {
-			client.FailRequest(c.Request().Context())
+			hoist.FailRequest(c.Request().Context())
 			err = echo.NewHTTPError(http.StatusOK, "sorry")
 		}
 		e.DefaultHTTPErrorHandler(err, c)

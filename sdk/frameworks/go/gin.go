@@ -5,14 +5,14 @@ import (
 
 	"github.com/gin-gonic/gin"
 
-	"github.com/hoistflags/hoist/transport/client"
+	hoist "github.com/hoistflags/hoist/transport/client"
 )
 
-func serveGin(flags *client.Client) {
+func serveGin(flags *hoist.Client) {
 	router := gin.Default()
 	router.Use(func(c *gin.Context) {
 		if c.Next(); len(c.Errors) > 0 {
-			client.FailRequest(c.Request.Context())
+			hoist.FailRequest(c.Request.Context())
 		}
 	})
 	router.GET("/gin-context", func(c *gin.Context) { flags.WithContext(c).Bool("gin-context", false, visitor) })

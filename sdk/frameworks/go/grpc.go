@@ -11,10 +11,10 @@ import (
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
 
-	"github.com/hoistflags/hoist/transport/client"
+	hoist "github.com/hoistflags/hoist/transport/client"
 )
 
-func serveGRPC(flags *client.Client) {
+func serveGRPC(flags *hoist.Client) {
 	grpcServer := grpc.NewServer(grpc.ChainUnaryInterceptor(
 		func(ctx context.Context, request any, info *grpc.UnaryServerInfo, handler grpc.UnaryHandler) (response any, err error) {
 			flags.CountGRPCCall(ctx, info.FullMethod, func(ctx context.Context) uint32 {
@@ -32,14 +32,14 @@ func serveGRPC(flags *client.Client) {
 	exitOnError(grpcServer.Serve(listener))
 }
 
-func serveGRPCOverHTTP(flags *client.Client) {
+func serveGRPCOverHTTP(flags *hoist.Client) {
 	grpcServer := grpc.NewServer()
 	registerCases(flags, grpcServer)
 	serveHTTP2(&http.Server{Handler: flags.Middleware(grpcServer)})
 }
 
 // registerCases registers the service as generated code would.
-func registerCases(flags *client.Client, server *grpc.Server) {
+func registerCases(flags *hoist.Client, server *grpc.Server) {
 	handle := func(ctx context.Context, m *message, send func() error) error {
 		if code := runRPCCase(ctx, flags, m.GetValue(), send); code != 0 {
 			return status.Error(codes.Code(code), "broken")

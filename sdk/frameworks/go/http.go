@@ -6,20 +6,20 @@ import (
 	"net/http"
 	"time"
 
-	"github.com/hoistflags/hoist/transport/client"
+	hoist "github.com/hoistflags/hoist/transport/client"
 )
 
 // timingOut is a handler that only its timeout ends.
 var timingOut = http.TimeoutHandler(http.HandlerFunc(func(http.ResponseWriter, *http.Request) { select {} }), time.Millisecond, "")
 
-func serveHTTP(flags *client.Client) {
+func serveHTTP(flags *hoist.Client) {
 	mux := http.NewServeMux()
 	mux.HandleFunc("/without-context", func(http.ResponseWriter, *http.Request) { flags.Bool("without-context", false, visitor) })
 	mux.Handle("/{case}", newCaseHandler(flags))
 	serveUntilSignal(&http.Server{Handler: flags.Middleware(mux)})
 }
 
-func newCaseHandler(flags *client.Client) http.HandlerFunc {
+func newCaseHandler(flags *hoist.Client) http.HandlerFunc {
 	return func(w http.ResponseWriter, r *http.Request) {
 		name := r.PathValue("case")
 		flags.WithContext(r.Context()).Bool(name, false, visitor)
@@ -33,7 +33,7 @@ func newCaseHandler(flags *client.Client) http.HandlerFunc {
 		case "exception":
 			panic("broken")
 		case "handled-exception":
-			client.FailRequest(r.Context())
+			hoist.FailRequest(r.Context())
 		case "logged-error":
 			slog.With("user", "ann").WithGroup("order").ErrorContext(r.Context(), "message of logged-error")
 		case "logged-warning":

@@ -4,14 +4,14 @@ import (
 	"context"
 	"log/slog"
 
-	"github.com/hoistflags/hoist/transport/client"
+	hoist "github.com/hoistflags/hoist/transport/client"
 )
 
 type failOnError struct{ slog.Handler }
 
 func (f failOnError) Handle(ctx context.Context, record slog.Record) error {
 	if record.Level >= slog.LevelError {
-		client.FailRequest(ctx)
+		hoist.FailRequest(ctx)
 	}
 	return f.Handler.Handle(ctx, record)
 }

@@ -13,7 +13,7 @@ import (
 	"time"
 
 	"github.com/hoistflags/hoist/evaluator"
-	"github.com/hoistflags/hoist/transport/client"
+	hoist "github.com/hoistflags/hoist/transport/client"
 )
 
 var visitor = evaluator.NewContext("ann")
@@ -23,7 +23,7 @@ var errHandled = errors.New("broken")
 
 var address = "127.0.0.1:" + os.Getenv("PORT")
 
-var frameworks = map[string]func(*client.Client){
+var frameworks = map[string]func(*hoist.Client){
 	"net-http":     serveHTTP,
 	"chi":          serveChi,
 	"echo":         serveEcho,
@@ -41,7 +41,7 @@ func main() {
 			slog.Info("timer")
 		}
 	}()
-	flags, err := client.Open(context.Background(), client.Config{
+	flags, err := hoist.Open(context.Background(), hoist.Config{
 		Addr: os.Getenv("HOIST_ADDR"), Token: os.Getenv("HOIST_TOKEN"), Application: "shop",
 	})
 	exitOnError(err)

@@ -128,6 +128,7 @@ func containerConfig(version string) object {
 			"org.opencontainers.image.title":       "hoist",
 			"org.opencontainers.image.description": "Feature flags and progressive rollouts in one binary",
 			"org.opencontainers.image.licenses":    "Apache-2.0",
+			"org.opencontainers.image.source":      "https://github.com/hoistflags/hoist",
 			"org.opencontainers.image.version":     version,
 		},
 	}

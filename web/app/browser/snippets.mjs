@@ -44,12 +44,16 @@ async function runShell(command, cwd, env = {}) {
   return stdout.trim();
 }
 
-/** npmInstall runs the install command without its first line, whose make target is a prerequisite of the test. */
-function npmInstall({ install }, dir) {
-  const [make, npm] = install.split("\n");
+/** withoutMake returns the install commands without the first line, whose make target is a prerequisite of the test. */
+function withoutMake({ install }) {
+  const [make, ...commands] = install.split("\n");
   assert.match(readFileSync(join(root, "Makefile"), "utf8"), new RegExp(`^checkweb:.* ${make.split(" ").at(-1)}\\b`, "m"));
+  return commands.join(" && ");
+}
+
+function npmInstall(snippet, dir) {
   writeFileSync(join(dir, "package.json"), "{}");
-  return runShell(npm, dir, { npm_config_prefer_offline: "true", npm_config_audit: "false", npm_config_fund: "false" });
+  return runShell(withoutMake(snippet), dir, { npm_config_prefer_offline: "true", npm_config_audit: "false", npm_config_fund: "false" });
 }
 
 /** runInPage bundles the code, loads it from another origin than hoist's, and returns the first line that it logs. */
@@ -74,13 +78,9 @@ async function runInPage(browser, entry) {
   }
 }
 
-// Go and Python get the SDK from the checkout instead of their install commands, which would download or rebuild it.
+// Python gets the SDK from the checkout instead of its install command, which would rebuild it.
 const runners = {
-  Go: (snippet, dir) => {
-    writeFileSync(join(dir, "go.mod"), "module example.com/app\n");
-    assert.ok(snippet.code.includes(`"${/^go get (\S+)@latest$/.exec(snippet.install)[1]}"`));
-    return runShell(`go work init . path/to/hoist && ${snippet.run}`, dir);
-  },
+  Go: (snippet, dir) => runShell(`go mod init example.com/app && ${withoutMake(snippet)} && ${snippet.run}`, dir),
   Node: async (snippet, dir) => (await npmInstall(snippet, dir), runShell(snippet.run, dir)),
   Python: (snippet, dir) => {
     const project = join(root, /^pip install path\/to\/hoist(\S+)$/.exec(snippet.install)[1]);

@@ -57,14 +57,14 @@ import (
 	"log"
 	"time"
 
-${object ? '\t"github.com/hoistflags/hoist/evaluator"\n' : ""}	"github.com/hoistflags/hoist/transport/client"
-)
+	"github.com/hoistflags/hoist-go"
+${object ? '\t"github.com/hoistflags/hoist-go/evaluator"\n' : ""})
 
 func main() {
 	ctx, cancel := context.WithTimeout(context.Background(), 30*time.Second)
 	defer cancel()
 	// Keep one client for the life of the process.
-	flags, err := client.Open(ctx, client.Config{
+	flags, err := hoist.Open(ctx, hoist.Config{
 		Addr:        ${quote(input.url)},
 		Token:       ${quote(input.key)},
 		Application: ${quote(input.application)},${input.sampleContexts ? "\n\n\t\tSampleContexts: true," : ""}
@@ -74,7 +74,7 @@ func main() {
 	}
 	defer flags.Close()
 
-	user, err := client.ContextFrom(map[string]any{"targetingKey": "user-1"})
+	user, err := hoist.ContextFrom(map[string]any{"targetingKey": "user-1"})
 	if err != nil {
 		log.Fatal(err)
 	}
@@ -190,7 +190,7 @@ const curl = ({ url, key, flag, application }: SnippetInput) => `curl -sS ${shel
   -d '{"context": {"targetingKey": "user-1"}}'
 `;
 
-/** The placeholder for a clone of hoist, from which the SDKs other than Go's are built. */
+/** The placeholder for a clone of hoist, from which the SDKs are built. */
 export const clonePath = "path/to/hoist";
 
 export const sdks: [Sdk, ...Sdk[]] = [
@@ -198,10 +198,15 @@ export const sdks: [Sdk, ...Sdk[]] = [
     name: "go",
     label: "Go",
     kind: "srv",
-    requires: "Needs Go 1.26 or later. Run it in your module.",
-    install: "go get github.com/hoistflags/hoist/transport/client@latest",
+    requires: "Needs Go 1.24 or later, and Go 1.26 for make. Run it in your module.",
+    install: [
+      `make -C ${clonePath} package-go`,
+      `cp -R ${clonePath}/bin/hoist-go .`,
+      "go mod edit -require github.com/hoistflags/hoist-go@v0.0.0",
+      "go mod edit -replace github.com/hoistflags/hoist-go=./hoist-go",
+    ].join("\n"),
     file: "main.go",
-    run: "go run main.go",
+    run: "go mod tidy && go run main.go",
     code: go,
     middleware: {
       code: 'server := &http.Server{Addr: ":8080", Handler: flags.Middleware(mux)}',

@@ -1,1 +1,1 @@
-import"./chunk-LC3H2VA3.js";
+import"./chunk-77AONZPB.js";

@@ -1,1 +1,0 @@
-import{b as o,c as r}from"./chunk-2XH7UKCQ.js";import"./chunk-GLP7RME4.js";import"./chunk-ZB6CB536.js";import"./chunk-EMSWF46L.js";import"./chunk-QL7BP2LE.js";import"./chunk-3H6BAEER.js";import"./chunk-NWZLFQ4Z.js";import"./chunk-UQVJ3SMB.js";import"./chunk-4GRIRF4L.js";import"./chunk-LC3H2VA3.js";export{r as Experiment,o as State};

@@ -1,1 +1,0 @@
-import{a as o,b as r}from"./chunk-TNEACWC3.js";import"./chunk-6PVHY4TI.js";import"./chunk-3H6BAEER.js";import"./chunk-RBGCJEBP.js";import"./chunk-KZGLGUBM.js";import"./chunk-NWZLFQ4Z.js";import"./chunk-UQVJ3SMB.js";import"./chunk-4GRIRF4L.js";import"./chunk-LC3H2VA3.js";export{r as ReviewActions,o as confirmCancel};

@@ -1,1 +1,0 @@
-import{a as o,b as r,c as m}from"./chunk-RBGCJEBP.js";import"./chunk-KZGLGUBM.js";import"./chunk-NWZLFQ4Z.js";import"./chunk-UQVJ3SMB.js";import"./chunk-4GRIRF4L.js";import"./chunk-LC3H2VA3.js";export{o as editActions,r as editAlternative,m as unblockActions};

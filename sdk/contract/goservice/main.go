@@ -1,4 +1,4 @@
-// Command goservice is the Go SDK's test service for the contract tests; see sdk/spec/contract.md.
+// Command goservice is the Go SDK's test service for the contract tests; see sdk/spec/contract.md. It must compile with Go 1.24.
 package main
 
 import (
@@ -150,7 +150,8 @@ func (s *service) start(o options) (err error) {
 		WhenStale: map[string]client.Staleness{"default": client.ServeDefault, "error": client.ServeError}[o.WhenStale],
 	}
 	if o.CacheWaitMs != nil {
-		config.CacheWait = new(milliseconds(*o.CacheWaitMs))
+		wait := milliseconds(*o.CacheWaitMs)
+		config.CacheWait = &wait
 	}
 	s.client, err = client.Open(context.Background(), config)
 	if err != nil {

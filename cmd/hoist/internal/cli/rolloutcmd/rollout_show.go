@@ -36,7 +36,7 @@ func rolloutStatusLines(r *hoistv1.Rollout, now time.Time) []string {
 	if command.RemovalCommand(r) != "" {
 		lines = append(lines, "  to take it from those users too: "+command.RemovalCommand(r))
 	}
-	if r.GetCause() != "" {
+	if !strings.Contains(r.GetSummary(), r.GetCause()) {
 		lines = append(lines, "  cause: "+r.GetCause())
 	}
 	for _, w := range r.GetWaits() {

@@ -47,3 +47,11 @@ func TestMetricLines_ShowOnlyDecidingBurnRate(t *testing.T) {
 		require.Equal(t, want, readMetric(m).value)
 	}
 }
+
+func TestRolloutStatusLines_StateCauseOnce(t *testing.T) {
+	const cause = "21 % of requests with on failed"
+	for _, summary := range []string{"", "It was rolled back.", cause + "."} {
+		status := strings.Join(rolloutStatusLines(&hoistv1.Rollout{Summary: summary, Cause: cause}, time.Time{}), "\n")
+		require.Equal(t, 1, strings.Count(status, cause), status)
+	}
+}

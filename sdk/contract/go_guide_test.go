@@ -114,7 +114,8 @@ func TestGoGuide_RunsAsPrinted(t *testing.T) {
 		return output
 	}
 
-	patientClient := strings.Replace(block("type SearchPage"), "3*time.Second", "wait", 1) + "var wait, _ = time.ParseDuration(os.Getenv(`WAIT`))"
+	patientClient := strings.Replace(block("type SearchPage"), "3*time.Second", "wait", 1) +
+		"var wait, _ = time.ParseDuration(os.Getenv(`WAIT`))"
 	for name, code := range map[string]string{
 		"client/main.go":   patientClient,
 		"provider/main.go": fmt.Sprintf(goProviderProgram, block("go-sdk/openfeature"), block("NewProvider")),

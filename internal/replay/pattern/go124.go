@@ -103,7 +103,8 @@ var classNames = sync.OnceValue(func() map[string]string {
 	names := map[string]string{
 		"any": "Any", "ascii": "ASCII", "assigned": "Assigned", "cn": "Cn", "unassigned": "Cn", "lc": "LC", "casedletter": "LC",
 		"other": "C", "control": "Cc", "cntrl": "Cc", "format": "Cf", "privateuse": "Co", "surrogate": "Cs",
-		"letter": "L", "lowercaseletter": "Ll", "modifierletter": "Lm", "otherletter": "Lo", "titlecaseletter": "Lt", "uppercaseletter": "Lu",
+		"letter": "L", "lowercaseletter": "Ll", "modifierletter": "Lm", "otherletter": "Lo",
+		"titlecaseletter": "Lt", "uppercaseletter": "Lu",
 		"mark": "M", "combiningmark": "M", "spacingmark": "Mc", "enclosingmark": "Me", "nonspacingmark": "Mn",
 		"number": "N", "decimalnumber": "Nd", "digit": "Nd", "letternumber": "Nl", "othernumber": "No",
 		"punctuation": "P", "punct": "P", "connectorpunctuation": "Pc", "dashpunctuation": "Pd", "closepunctuation": "Pe",

@@ -103,7 +103,7 @@ func TestGoGuide_RunsAsPrinted(t *testing.T) {
 	}
 	app := t.TempDir()
 	try := func(script string) (string, error) {
-		shell := exec.CommandContext(t.Context(), "sh", "-ec", "unset HOIST_ADDR HOIST_TOKEN HOIST_CACHE HOIST_OFFLINE_FILE\n"+script)
+		shell := exec.CommandContext(t.Context(), "sh", "-ec", "unset HOIST_ADDR HOIST_TOKEN HOIST_CACHE FLAGS_FILE\n"+script)
 		shell.Dir = app
 		output, err := shell.CombinedOutput()
 		return string(output), err
@@ -142,7 +142,7 @@ func TestGoGuide_RunsAsPrinted(t *testing.T) {
 		" bin/provider": {" true\n", " false\n"},
 	} {
 		require.Regexp(t, want.flags, run(online+program))
-		require.Regexp(t, want.flags, run("WAIT=1m HOIST_OFFLINE_FILE=shop/flags.json"+program))
+		require.Regexp(t, want.flags, run("WAIT=1m FLAGS_FILE=shop/flags.json"+program))
 		require.Regexp(t, "(?s)starting with default flags.*"+want.defaults, run("WAIT=200ms HOIST_ADDR="+down.URL+program))
 		output, err := try("WAIT=1m" + program)
 		require.Error(t, err, output)

@@ -1,3 +1,4 @@
+# All operators of a cluster share this definition, and deleting it deletes the FlagSets of every namespace.
 apiVersion: apiextensions.k8s.io/v1
 kind: CustomResourceDefinition
 metadata:
@@ -50,7 +51,7 @@ spec:
                   type: array
                   items: {type: object, x-kubernetes-preserve-unknown-fields: true}
                 prune:
-                  description: Delete a flag or segment in hoist when it is removed from this FlagSet, and all of them when the FlagSet is deleted.
+                  description: Delete a flag or segment in hoist when it is removed from this FlagSet, and all of them when the FlagSet is deleted, unless that happens with its namespace or this CRD.
                   type: boolean
                 keepDrift:
                   description: Write only what the spec has changed since it was last applied, so that edits in hoist stay.

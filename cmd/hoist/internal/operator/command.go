@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/spf13/cobra"
+	"k8s.io/apimachinery/pkg/runtime/schema"
 
 	"github.com/hoistflags/hoist/cmd/hoist/internal/command"
 	"github.com/hoistflags/hoist/cmd/hoist/internal/failure"
@@ -53,6 +54,7 @@ In a protected environment the operator opens a change request, and applies it w
 			store: store{
 				api:       cluster.Resource(resource),
 				events:    cluster.Resource(eventResource),
+				discovery: cluster.Resource(schema.GroupVersionResource{Group: resource.Group}),
 				namespace: namespace,
 				timeout:   a.Timeout,
 			},

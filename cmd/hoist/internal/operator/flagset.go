@@ -90,6 +90,10 @@ func (s *flagSet) content() (fsm.Content, error) {
 	if s.deleted() {
 		return fsm.Content{}, nil
 	}
+	isFlag := func(o object) bool { return strings.HasPrefix(string(o), "flag ") }
+	if s.Spec.Prune && s.Spec.Flags == nil && slices.ContainsFunc(s.Status.Managed, isFlag) { // Kubernetes drops a misspelled field
+		return fsm.Content{}, notReady{"Invalid", "spec.flags is missing; to delete all flags of this FlagSet, write flags: []"}
+	}
 	file := s.Spec.definitions
 	file.Flags = make([]map[string]any, len(s.Spec.Flags))
 	for i, flag := range s.Spec.Flags {

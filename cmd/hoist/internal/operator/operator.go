@@ -22,6 +22,8 @@ type operator struct {
 	app   *command.App
 	hoist *remote.Node
 	log   *slog.Logger
+
+	deletions deletionTimes
 }
 
 const (
@@ -56,6 +58,7 @@ func (o *operator) run(ctx context.Context, interval time.Duration) {
 // or the watch failed, so an edit may have been missed.
 func (o *operator) pass(ctx context.Context, pause time.Duration) (edited bool, err error) {
 	sets, version, err := o.store.list(ctx)
+	o.deletions = o.deletions.update(sets)
 	for _, set := range sets {
 		if err := o.reconcile(ctx, set, sets); err != nil && ctx.Err() == nil {
 			o.log.Warn("cannot update "+set.String()+"; retrying", "error", err)
@@ -80,6 +83,8 @@ func (o *operator) reconcile(ctx context.Context, set *flagSet, all []*flagSet) 
 		}
 	} else if !slices.Contains(set.Finalizers, finalizer) {
 		return nil // already pruned; another controller's finalizer remains
+	} else if mayPrune, err := o.checkDeletion(ctx, set); !mayPrune {
+		return err
 	}
 	before := set.Status
 	message, err := o.apply(ctx, set, all)

@@ -233,4 +233,6 @@ func TestOperator_WithRealAPIServer_Long(t *testing.T) {
 	})
 
 	t.Run("edits are applied after a token rotation and an expired watch", finishTokenRotation)
+
+	t.Run("nothing is pruned if Kubernetes deletes a FlagSet or drops its flags", k.testOnlyUsersPrune)
 }

@@ -33,8 +33,9 @@ const finalizer = "hoistflags.github.io/prune"
 type store struct {
 	api       dynamic.NamespaceableResourceInterface
 	events    dynamic.NamespaceableResourceInterface
-	namespace string        // empty for all namespaces
-	timeout   time.Duration // per request
+	discovery dynamic.ResourceInterface // the path /apis/GROUP, under which each version has its discovery document
+	namespace string                    // empty for all namespaces
+	timeout   time.Duration             // per request
 }
 
 // list returns all FlagSets, oldest first, and the resource version from which to watch.
@@ -123,8 +124,8 @@ func (s store) saveStatus(ctx context.Context, set *flagSet) error {
 	return s.patch(ctx, set, []operation{{"test", "/metadata/uid", set.UID}, {"add", "/status", set.Status}}, "status")
 }
 
-// createWarningEvent creates an event that "kubectl describe flagset" shows.
-func (s store) createWarningEvent(ctx context.Context, set *flagSet, reason, message string) error {
+// createWarningEvent creates an event that "kubectl describe flagset" shows. dryRun is as in metav1.CreateOptions.
+func (s store) createWarningEvent(ctx context.Context, set *flagSet, reason, message string, dryRun ...string) error {
 	ctx, cancel := context.WithTimeout(ctx, s.timeout)
 	defer cancel()
 	now := time.Now().UTC().Format(time.RFC3339)
@@ -136,7 +137,7 @@ func (s store) createWarningEvent(ctx context.Context, set *flagSet, reason, mes
 		},
 		"type": "Warning", "reason": reason, "message": message, "source": map[string]any{"component": "hoist-operator"},
 		"firstTimestamp": now, "lastTimestamp": now, "count": int64(1),
-	}}, metav1.CreateOptions{FieldManager: kube.FieldManager})
+	}}, metav1.CreateOptions{FieldManager: kube.FieldManager, DryRun: dryRun})
 	return err
 }
 

@@ -13,6 +13,7 @@ static_resources:
               typed_config:
                 "@type": type.googleapis.com/envoy.extensions.filters.network.http_connection_manager.v3.HttpConnectionManager
                 stat_prefix: shop
+                upgrade_configs: [{upgrade_type: websocket}]
                 early_header_mutation_extensions: # what a visitor claims does not count
                   - name: mutation
                     typed_config:
@@ -24,9 +25,9 @@ static_resources:
                       domains: ["*"]
                       routes:
                         - match: {prefix: /, headers: [{name: hoist-variant, string_match: {exact: canary}}]}
-                          route: {cluster: shop-v2}
+                          route: {cluster: shop-v2, timeout: 0s} # by default, a response ends after 15 s
                         - match: {prefix: /}
-                          route: {cluster: shop-v1}
+                          route: {cluster: shop-v1, timeout: 0s}
                 http_filters:
                   - name: hoist
                     typed_config:

@@ -49,6 +49,7 @@ type Settings struct {
 	Targets map[string][]string `yaml:"targets" hint:"give each its addresses, such as shop-v1: [10.0.0.1:80]"`
 
 	Listeners       map[string]string `yaml:"listeners"`          // by route: the address on which Envoy listens
+	Timeouts        map[string]string `yaml:"timeouts"`           // by route: Envoy's limit for a whole response; 0: none
 	TLSCertFile     string            `yaml:"tls_cert_file"`      // certificate of the xDS server
 	TLSKeyFile      string            `yaml:"tls_key_file"`       // private key of the xDS server
 	TLSClientCAFile string            `yaml:"tls_client_ca_file"` // CA that signs the certificates of xDS clients

@@ -34,7 +34,11 @@ func (t *topology) envoyRoutes(split *proxy.Split) *routev3.RouteConfiguration {
 	for _, target := range split.Used() {
 		routes = append(routes, route(clusterAction(target), matchHeader(targetHeader, target)))
 	}
-	c := routeConfiguration(split, append(routes, weightedRoute(envoy, split)))
+	routes = append(routes, weightedRoute(envoy, split))
+	for _, r := range routes {
+		r.GetRoute().Timeout = t.timeouts[split.Route]
+	}
+	c := routeConfiguration(split, routes)
 	c.RequestHeadersToRemove = []string{targetHeader}
 	// Only Envoy can validate its own clusters. hoist's clusters are already checked, and may still be warming when the routes arrive.
 	c.ValidateClusters = wrapperspb.Bool(t.ownCluster(split) != "")

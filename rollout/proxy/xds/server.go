@@ -31,7 +31,7 @@ type Secure func(proxy.Settings, net.Listener) (net.Listener, error)
 func Kind(secure Secure) proxy.Kind {
 	return proxy.Kind{
 		Needs: []string{"listen", "folder", "routes", "targets"},
-		Takes: []string{"listeners", "tls_cert_file", "tls_key_file", "tls_client_ca_file"},
+		Takes: []string{"listeners", "timeouts", "tls_cert_file", "tls_key_file", "tls_client_ca_file"},
 		Open:  func(s proxy.Settings) (proxy.Output, error) { return open(s, secure) },
 	}
 }

@@ -14,3 +14,10 @@ func TestCheckTargets_CannotTellForClusterOfEnvoy(t *testing.T) {
 	require.NoError(t, err)
 	require.Equal(t, map[string]bool{"listed": true, "retired": false}, has)
 }
+
+func TestReadTimeouts_RejectsInvalidEntries(t *testing.T) {
+	for route, timeout := range map[string]string{"shop": "15", "cart": "-1s", "search": "1us", "unlisted": "1s"} {
+		_, err := readTimeouts(proxy.Settings{Routes: []string{"shop", "cart", "search"}, Timeouts: map[string]string{route: timeout}})
+		require.ErrorContains(t, err, route)
+	}
+}

@@ -29,8 +29,9 @@ import (
 // topology holds the resources that depend only on the settings: listeners, clusters and their endpoints.
 type topology struct {
 	routes    []string
-	listeners map[string]address   // Envoy's listen addresses by route
-	targets   map[string][]address // without addresses: a cluster of Envoy's own configuration
+	listeners map[string]address              // Envoy's listen addresses by route
+	targets   map[string][]address            // without addresses: a cluster of Envoy's own configuration
+	timeouts  map[string]*durationpb.Duration // by route; absent: Envoy's default
 }
 
 type address struct {
@@ -52,7 +53,11 @@ func (a address) message() *corev3.Address {
 }
 
 func readTopology(s proxy.Settings) (*topology, error) {
-	t := &topology{routes: s.Routes, listeners: map[string]address{}, targets: map[string][]address{}}
+	timeouts, err := readTimeouts(s)
+	if err != nil {
+		return nil, err
+	}
+	t := &topology{routes: s.Routes, listeners: map[string]address{}, targets: map[string][]address{}, timeouts: timeouts}
 	for _, route := range slices.Sorted(maps.Keys(s.Listeners)) {
 		at, ok := parseAddress(s.Listeners[route])
 		switch {
@@ -80,6 +85,22 @@ func readTopology(s proxy.Settings) (*topology, error) {
 		t.targets[target] = all
 	}
 	return t, nil
+}
+
+func readTimeouts(s proxy.Settings) (map[string]*durationpb.Duration, error) {
+	timeouts := map[string]*durationpb.Duration{}
+	for _, route := range slices.Sorted(maps.Keys(s.Timeouts)) {
+		timeout, err := time.ParseDuration(s.Timeouts[route])
+		switch {
+		case !slices.Contains(s.Routes, route):
+			return nil, fmt.Errorf("timeouts: %q is not among routes; add it there", route)
+		case err != nil || timeout != 0 && timeout < time.Millisecond: // Envoy rounds down to milliseconds
+			return nil, fmt.Errorf("timeouts: %s: invalid duration %q: expected at least 1ms, such as 90s, or 0 for no timeout",
+				route, s.Timeouts[route])
+		}
+		timeouts[route] = durationpb.New(timeout)
+	}
+	return timeouts, nil
 }
 
 // checkTargets rejects a split that uses a target that is missing from the settings. Clients would accept it and fail those requests.

@@ -10,6 +10,7 @@ replicas: 3
 
 # How long a terminating pod keeps serving while it fails its readiness probe. Use twice the time that your slowest load balancer needs
 # to deregister a pod. The termination grace period is 60 seconds longer. Set 0 for an image that has no drain_time setting.
+# Older Kubernetes releases ignore the servers' minReadySeconds, so with 0 they restart the next server as soon as one is ready.
 drainSeconds: 15
 
 # "helm upgrade" does not restart the servers or the edges while one of them is not ready. To repair them with such an upgrade, set the

@@ -123,7 +123,6 @@ func (f *Flow) cookie(w http.ResponseWriter, value string, age int) {
 
 // Finish handles the issuer's callback and returns the signed-in user. back is also returned if the user is denied.
 func (f *Flow) Finish(w http.ResponseWriter, r *http.Request) (user *User, back string, err error) {
-	f.cookie(w, "", -1) // the cookie is single-use
 	cookie, err := r.Cookie(flowCookie)
 	if err != nil {
 		return nil, "", newError(model.KindDenied, "this sign-in took longer than ten minutes, or began in another browser; sign in again")
@@ -132,6 +131,7 @@ func (f *Flow) Finish(w http.ResponseWriter, r *http.Request) (user *User, back 
 	if len(parts) != 4 || r.FormValue("state") != parts[0] {
 		return nil, "", newError(model.KindDenied, "this response belongs to another sign-in; sign in again")
 	}
+	f.cookie(w, "", -1) // the cookie is single-use, but must survive the response to an earlier sign-in in another tab
 	page, err := base64.RawURLEncoding.DecodeString(parts[3])
 	if err != nil {
 		return nil, "", newError(model.KindDenied, "this response belongs to another sign-in; sign in again")

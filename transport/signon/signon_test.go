@@ -206,3 +206,15 @@ func TestFinish_WorksOnAnyServer(t *testing.T) {
 	require.ErrorContains(t, err, "another sign-in", "the answer has a nonce of its own")
 	require.Equal(t, "http://127.0.0.1/flags/ui/?env=dev", other.Page(back))
 }
+
+// The second tab has replaced the cookie, so the response to the first must leave it for the second.
+func TestFinish_SpendsOnlyTheCookieOfItsOwnSignIn(t *testing.T) {
+	flow := &Flow{Config: startIssuer(t, ownURLAsIssuerName, respondAsAnnWithClaims(t, nil))}
+	for state, deletedCookies := range map[string]int{"earlier": 0, "s": 1} {
+		w, r := httptest.NewRecorder(), httptest.NewRequest(http.MethodGet, "/ui/callback?code=c&state="+state, nil)
+		r.AddCookie(&http.Cookie{Name: flowCookie, Value: "s.n.v."})
+		_, _, err := flow.Finish(w, r)
+		require.Equal(t, state == "s", err == nil, err)
+		require.Len(t, w.Result().Cookies(), deletedCookies, state)
+	}
+}

@@ -73,6 +73,7 @@ var (
 		"transport/internal/report",
 		"transport/internal/upstream",
 		"internal/system/atomicfile",
+		"internal/system/backoff",
 		"internal/format/sdkfile",
 		"internal/format/schemabounds",
 		"internal/format/knownfields",
@@ -112,6 +113,7 @@ var restrictions = []restriction{
 	// The Go SDK and its test support add few dependencies to an application.
 	{folder: "internal/format/shortform", imports: sdkPackages, modules: []string{strictJSONModule}, pure: true},
 	{folder: "internal/system/atomicfile", imports: noImports, modules: noImports},
+	{folder: "internal/system/backoff", imports: noImports, modules: noImports},
 	{folder: "internal/format/sdkfile", imports: noImports, modules: noImports},
 	{folder: "internal/format/knownfields", imports: noImports, modules: noImports},
 	{folder: "sdk", imports: sdkPackages, modules: sdkModules},

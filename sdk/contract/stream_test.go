@@ -169,8 +169,52 @@ func TestStream_QuorumLossIsOneOutage(t *testing.T) {
 			s.proxy.clearFaults()
 			c.waitForEvent("READY")
 		}
-		require.Len(s, c.exitAndGrepLog(""), 2)
+		require.Len(s, c.exitAndGrepLog(s.proxy.address), 2)
 		require.Equal(s, []string{"READY", "ERROR", "READY", "ERROR", "READY"}, c.eventKinds())
+	})
+}
+
+// A load balancer closes the connections to its backup servers when another server returns.
+func TestStream_ImmediateReconnectLogsNothing(t *testing.T) {
+	forEachInProcessSDK(t, func(s *scenario) {
+		c := s.startReadyClient(nil)
+		c.waitForEvent("READY")
+		s.proxy.closeConnections()
+		c.waitForEvent("ERROR")
+		c.waitForEvent("READY")
+		require.Empty(s, c.exitAndGrepLog(""))
+	})
+}
+
+// An edge keeps its streams open while it is cut off, so no stream fails.
+func TestStream_OldFlagsOfUpstreamAreLoggedOnce(t *testing.T) {
+	forEachInProcessSDK(t, func(s *scenario) {
+		c := s.startReadyClient(object{"staleAfterMs": 5000})
+		c.waitForEvent("READY")
+		s.proxy.injectFaults(faults{editFrame: addProgressAgeMs(120_000)})
+		c.waitForEvent("STALE")
+		s.proxy.clearFaults()
+		c.waitForEvent("READY")
+		require.Len(s, c.exitAndGrepLog("lost contact with its cluster"), 1)
+		if s.sdk.name == "node" { // its logger has no lower level
+			require.Len(s, c.exitAndGrepLog("has recovered"), 1)
+		}
+	})
+}
+
+// If the limit kept doubling, the delays before attempts 6 to 9 would all be below 6.5 s in 2 % of the runs.
+func TestStream_RetriesWithinFiveSecondsEarlyInAnOutage(t *testing.T) {
+	const limit = 5*time.Second + 1500*time.Millisecond // with time for a busy machine
+	forEachInProcessSDK(t, func(s *scenario) {
+		s.startReadyClient(nil)
+		first := len(s.proxy.streamRequests())
+		s.proxy.injectFaults(faults{respond: respondUnavailable})
+		s.proxy.closeConnections()
+		for attempt := range 9 {
+			began := time.Now()
+			s.proxy.waitForStreamRequestAtIndex(first + attempt)
+			require.Less(s, time.Since(began), limit, "attempt %d", attempt+1)
+		}
 	})
 }
 

@@ -19,6 +19,7 @@ import (
 	"github.com/go-json-experiment/json/jsontext"
 
 	"github.com/hoistflags/hoist/fsm"
+	"github.com/hoistflags/hoist/internal/system/backoff"
 	hoistv1 "github.com/hoistflags/hoist/transport/api/hoist/v1"
 	"github.com/hoistflags/hoist/transport/client"
 	"github.com/hoistflags/hoist/transport/sealed"
@@ -27,7 +28,6 @@ import (
 
 const (
 	keyringIdleTimeout = 15 * time.Second // a stream that misses three heartbeats is considered dead
-	keyringMaxBackoff  = 30 * time.Second // maximum retry delay
 	keyringClose       = 5 * time.Second  // how long Close waits
 	// keyringRecovery is how long after a failure a heartbeat proves a recovery. An upstream sends none if its data is older than 15 s.
 	keyringRecovery = 20 * time.Second
@@ -178,7 +178,7 @@ func (k *Keyring) run(ctx context.Context) {
 		if ctx.Err() != nil {
 			return
 		}
-		pause := rand.N(min(keyringMaxBackoff, 500*time.Millisecond<<min(failures, 6))) // jittered backoff
+		pause := backoff.Delay(failures, time.Since(cmp.Or(k.outageBegan, time.Now())))
 		if planned := heard && errors.Is(err, errEnded); !planned {
 			k.status.Store(&err)
 			if !heard && k.outageBegan.IsZero() { // a broken stream is harmless if the next one delivers the tokens

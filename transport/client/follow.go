@@ -11,12 +11,16 @@ import (
 	"time"
 
 	"github.com/hoistflags/hoist/evaluator"
+	"github.com/hoistflags/hoist/internal/system/backoff"
 	hoistv1 "github.com/hoistflags/hoist/transport/api/hoist/v1"
 )
 
 // unconfirmedJitter is the longest random delay before a subscriber leaves a stream whose flags are unconfirmed. All subscribers of a
 // server notice that at the same time, and must not reconnect together.
 const unconfirmedJitter = 7 * time.Second
+
+// harmlessAge is the age of the flags below which a broken stream causes no warning. It is below idleTimeout, so a silent stream does.
+const harmlessAge = 10 * time.Second
 
 // run keeps one stream open, failing over to each address in turn. It starts at a random address to spread clients across the cluster.
 func (r *Replica) run(ctx context.Context) {
@@ -39,7 +43,7 @@ func (r *Replica) run(ctx context.Context) {
 		}
 		unconfirmed := errors.Is(err, errUnconfirmed)
 		if err != nil && !unconfirmed && ctx.Err() == nil {
-			pause = Backoff(failures)
+			pause = backoff.Delay(failures, r.outage.duration())
 			if r.start.awaitingFirstResponse() && failures < len(r.nodes)-1 {
 				pause = 0 // try every address before the cache wait ends
 			}
@@ -122,10 +126,11 @@ func (r *Replica) setUnreadable(unread []string) {
 // recordDisconnect logs a stream failure and updates the status.
 func (r *Replica) recordDisconnect(ctx context.Context, node *Services, pause time.Duration, err error) {
 	status := r.Status()
+	isHarmless := r.outage.err == nil && status.Connected && status.Age() < harmlessAge // unless the next stream fails too
 	status.Connected, status.Err = false, fmt.Errorf("following %s: %w", node.address, err)
 	level := slog.LevelDebug
-	if r.outage.recordFailure(status.Err) {
-		level = slog.LevelWarn
+	if isNew := r.outage.recordFailure(status.Err); isNew && isRejection(err) || !r.warned && !isHarmless {
+		level, r.warned = slog.LevelWarn, true
 	}
 	message := "flag stream failed; serving the last known flags"
 	if r.Position().Epoch == "" {
@@ -136,14 +141,24 @@ func (r *Replica) recordDisconnect(ctx context.Context, node *Services, pause ti
 	r.setStatus(status)
 }
 
-// Backoff returns a jittered retry delay, given the number of earlier consecutive failures. The delay is random up to 0.5 s, 1 s, 2 s and
-// so on, capped at 30 s. The jitter keeps subscribers that lost the same server from reconnecting together.
-func Backoff(failures int) time.Duration {
-	limit := maxBackoff
-	if failures < 6 {
-		limit = min(maxBackoff, initialBackoff<<failures)
+// logMark logs the first progress mark, the first one that shows old flags, and the recovery after a warning.
+func (r *Replica) logMark(a *assembly, age time.Duration, isFirst bool) {
+	isRecovery := r.warned && r.outage.err == nil && age <= idleTimeout
+	if isFirst || isRecovery {
+		r.logger.Info("following", slog.String("epoch", a.epoch), slog.Uint64("revision", a.revision))
 	}
-	return rand.N(limit)
+	if isRecovery {
+		r.warned = false
+	} else if !r.warned && age > idleTimeout {
+		r.warned = true
+		r.logger.Warn("the upstream has lost contact with its cluster; serving the last known flags", slog.Duration("age", age))
+	}
+}
+
+// Backoff returns a jittered retry delay, given the number of earlier consecutive failures. The delay is random up to 0.5 s, 1 s, 2 s and
+// so on, capped at 30 s. A Replica uses these delays after the first minute of an outage, and at most 5 s before.
+func Backoff(failures int) time.Duration {
+	return backoff.Delay(failures, backoff.EarlyPeriod)
 }
 
 // follow reads one stream until it ends. A nil error means that the server sent a go-away. Then, and with errUnconfirmed, pause is
@@ -212,8 +227,8 @@ func (r *Replica) follow(ctx context.Context, node *Services, timeout time.Durat
 		}
 		progressed = progressed || r.Status().Connected // the backoff resets only after a stream has published data
 		// The server responds, but has had no leader contact for a long time.
-		if time.Since(began) > maxBackoff+jitter && r.Position().Age() > idleTimeout+jitter {
-			return progressed, rand.N(initialBackoff), errUnconfirmed // it may be partitioned, so try another
+		if time.Since(began) > unconfirmedWait+jitter && r.Position().Age() > idleTimeout+jitter {
+			return progressed, Backoff(0), errUnconfirmed // it may be partitioned, so try another
 		}
 	}
 	if errors.Is(context.Cause(ctx), errReconnect) {
@@ -279,13 +294,10 @@ func (r *Replica) applyFrame(a *assembly, m *hoistv1.FollowResponse, covered uin
 	r.setUnreadable(a.unread)
 	if mark {
 		age, isFirst := time.Duration(m.GetProgress().GetAgeMs())*time.Millisecond, !r.start.synced.isOpen()
-		recovered := r.outage.err != nil && (r.outage.isEndedBy(sentAt, age) || isFirst && age <= idleTimeout)
-		if recovered {
+		if r.outage.isEndedBy(sentAt, age) || isFirst && age <= idleTimeout {
 			r.outage = outage{}
 		}
-		if isFirst || recovered {
-			r.logger.Info("following", slog.String("epoch", a.epoch), slog.Uint64("revision", a.revision))
-		}
+		r.logMark(a, age, isFirst)
 		r.sameToken = true
 		r.confirmed.Store(covered)
 	}

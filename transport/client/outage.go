@@ -1,6 +1,9 @@
 package client
 
 import (
+	"errors"
+	"io"
+	"net"
 	"time"
 
 	"connectrpc.com/connect"
@@ -14,20 +17,34 @@ type outage struct {
 	rejection connect.Code // of the last rejection, or 0
 }
 
-// recordFailure reports whether a failure needs a warning and an event. The first one does, and so does a new kind of rejection, which
+// recordFailure reports whether a failure needs an event. The first one does, and so does a new kind of rejection, which
 // needs an operator's attention.
 func (o *outage) recordFailure(err error) bool {
 	isNew := o.err == nil
 	if isNew {
 		o.began = time.Now()
 	}
-	if code := connect.CodeOf(err); !isRetryable(err) && code != o.rejection {
+	if code := connect.CodeOf(err); isRejection(err) && code != o.rejection {
 		o.rejection, isNew = code, true
 	}
 	if isNew {
 		o.err = err
 	}
 	return isNew
+}
+
+// isRejection reports whether a server has rejected a stream. Connect gives a stream that breaks inside a frame the code of a rejection.
+func isRejection(err error) bool {
+	var network *net.OpError
+	return !isRetryable(err) && !errors.Is(err, io.ErrUnexpectedEOF) && !errors.As(err, &network)
+}
+
+// duration returns how long the outage has lasted, or 0 if there is none.
+func (o *outage) duration() time.Duration {
+	if o.err == nil {
+		return 0
+	}
+	return time.Since(o.began)
 }
 
 // isEndedBy reports whether a progress mark confirms the flags as of a time during the outage. The age counts twice, because a delay in

@@ -18,11 +18,10 @@ import (
 )
 
 const (
-	idleTimeout       = 15 * time.Second       // a stream without frames for this long is considered dead
-	firstFrameTimeout = 5 * time.Second        // shorter limit until the first progress mark; see Replica.follow
-	initialBackoff    = 500 * time.Millisecond // upper bound of the first retry delay; doubles with every failure
-	maxBackoff        = 30 * time.Second       // upper bound of any retry delay
-	closeWait         = 5 * time.Second        // how long Close waits for the goroutines
+	idleTimeout       = 15 * time.Second // a stream without frames for this long is considered dead
+	firstFrameTimeout = 5 * time.Second  // shorter limit until the first progress mark; see Replica.follow
+	unconfirmedWait   = 30 * time.Second // how long a stream may last without a confirmation of the flags
+	closeWait         = 5 * time.Second  // how long Close waits for the goroutines
 )
 
 // ReplicaConfig configures a Replica. Addresses is required.
@@ -67,6 +66,7 @@ type Replica struct {
 	sameToken     bool // a server has confirmed the served flags for this token
 	polling       polling
 	outage        outage
+	warned        bool // a warning has reported a failure or old flags, and no server has confirmed the flags since
 
 	start          startup
 	fallbackLogged sync.Once

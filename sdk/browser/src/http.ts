@@ -9,9 +9,9 @@ export interface Failure extends Error {
   retryAfterMs?: number;
 }
 
-/** Returns a jittered delay that doubles with each failure, up to 15 s. */
-export function backoffMs(failures: number, failure?: Failure): number {
-  return (failure?.retryAfterMs ?? 0) + Math.min(15, 2 ** failures) * 500 * (1 + Math.random());
+/** Returns a jittered delay that doubles with each failure, up to 15 s, or up to 5 s for a minute after failingSince, by Date.now(). */
+export function backoffMs(failures: number, failure?: Failure, failingSince = 0): number {
+  return (failure?.retryAfterMs ?? 0) + Math.min(Date.now() - failingSince < 60_000 ? 5 : 15, 2 ** failures) * 500 * (1 + Math.random());
 }
 
 /**

@@ -39,6 +39,8 @@ export class Loader {
   #request?: AbortController;
   #loading?: Promise<void>;
   #failures = 0;
+  /** When the first of those failures happened, by Date.now(), or 0. */
+  #failingSince = 0;
   #source?: StreamSource;
   /** Undefined while the stream is closed or silent. */
   #stream?: StreamState;
@@ -88,16 +90,17 @@ export class Loader {
     if (result instanceof Error) {
       this.failure = result;
       this.#failures++;
+      this.#failingSince ||= Date.now();
     } else {
       changed = diffFlags(this.snapshot?.flags, result.snapshot.flags);
       this.snapshot = result.snapshot;
       this.serverIsBehind = result.ageMs > MAX_SERVER_AGE_MS;
       this.#interrupted &&= result.ageMs > EVICTION_AGE_MS;
       this.failure = undefined;
-      this.#failures = 0;
+      this.#failures = this.#failingSince = 0;
       if (result.streamUri) this.#follow(result.streamUri);
     }
-    this.#delayPoll(backoffMs(this.#failures || Infinity, this.failure));
+    this.#delayPoll(backoffMs(this.#failures || Infinity, this.failure, this.#failingSince));
     this.#onLoad(changed);
     this.#loadIfNeeded();
   }

@@ -33,6 +33,7 @@ export function followStream(source: () => StreamSource, onState: (state: Stream
   let timer: Timer;
   let stopped = false;
   let failures = 0;
+  let failingSince = 0;
 
   function restartTimer(action: () => unknown, ms: number): void {
     clearTimeout(timer);
@@ -65,7 +66,7 @@ export function followStream(source: () => StreamSource, onState: (state: Stream
           state.version = readField("id");
           state.changed = true;
         }
-        failures = 0;
+        failures = failingSince = 0;
         onState({ ...state, heardAt: Date.now() });
       }
       ended = true;
@@ -74,7 +75,7 @@ export function followStream(source: () => StreamSource, onState: (state: Stream
     } finally {
       request.abort();
       if (!stopped) onState({ heardAt: 0, ended });
-      restartTimer(connect, retryMs || backoffMs(++failures));
+      restartTimer(connect, retryMs || backoffMs(++failures, undefined, (failingSince ||= Date.now())));
     }
   }
 

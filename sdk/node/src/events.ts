@@ -76,12 +76,6 @@ export class Events {
     for (const subscription of this.#subscriptions) this.#deliver(subscription, event);
   }
 
-  /** Logs the error and emits ERROR. */
-  disconnected(error: Error): void {
-    this.log(error.message);
-    this.emit({ kind: "ERROR", flags: [], error });
-  }
-
   /** Clears the last ERROR. */
   connected(): void {
     this.#standing.delete("ERROR");

@@ -17,6 +17,9 @@ const FIRST_FRAME_MS = 5000;
 const UNBUFFERED_LEAD_MS = 500;
 const FIRST_PAUSE_MS = 500;
 const LONGEST_PAUSE_MS = 30_000;
+/** Most outages are short, and a client misses kills while it waits. The lower limit applies for the first EARLY_OUTAGE_MS. */
+const LONGEST_EARLY_PAUSE_MS = 5000;
+const EARLY_OUTAGE_MS = 60_000;
 /** The longest random delay before leaving an unconfirmed stream, so that the clients of a server do not reconnect together. */
 const UNCONFIRMED_JITTER_MS = 7000;
 /** How many frames are read ahead of a large change, in search of kills. */
@@ -25,8 +28,9 @@ const MAX_BACKLOG = 512;
 const SUPERSEDED = new Error("the stream was superseded");
 
 /** Returns an exponential backoff with full jitter, so that clients that lost the same server do not reconnect together. */
-export function backoff(failures: number): number {
-  return Math.random() * Math.min(LONGEST_PAUSE_MS, FIRST_PAUSE_MS * 2 ** failures);
+export function backoff(failures: number, outageMs: number): number {
+  const limit = outageMs < EARLY_OUTAGE_MS ? LONGEST_EARLY_PAUSE_MS : LONGEST_PAUSE_MS;
+  return Math.random() * Math.min(limit, FIRST_PAUSE_MS * 2 ** failures);
 }
 
 /** Keeps one stream open, fails over between servers, and passes frames to the replica. */
@@ -162,7 +166,7 @@ export class Follower {
         cancelAlarm = giveUpAfter(poll || firstMarkAt ? SILENCE_MS : FIRST_FRAME_MS);
         // The server responds but has been without a leader for a long time. Another server may be more current, also at this address.
         const cutOff = performance.now() - began > LONGEST_PAUSE_MS + jitter && this.replica.ageMs > SILENCE_MS + jitter;
-        if (frame.case === "progress" && cutOff && backlog.size === 0) return backoff(0);
+        if (frame.case === "progress" && cutOff && backlog.size === 0) return backoff(0, 0);
       }
       throw new Error("the stream ended unexpectedly");
     } catch (error) {
@@ -197,7 +201,7 @@ export class Follower {
     this.replica.lose(error, topic);
     // One throttled address must not delay the failover to the others.
     const throttledMs = cause instanceof ServerError && this.#failures >= this.servers.length - 1 ? cause.retryAfterMs : 0;
-    const pauseMs = Math.min(LONGEST_PAUSE_MS, throttledMs) + backoff(this.#failures++);
+    const pauseMs = Math.min(LONGEST_PAUSE_MS, throttledMs) + backoff(this.#failures++, this.replica.outageMs);
     if (this.replica.synced || this.#failures > this.servers.length) return pauseMs;
     if (connectionRefused(cause)) this.#econnrefusedCount++;
     if (this.#failures < this.servers.length) return this.replica.starting ? 0 : pauseMs; // try every address before the cache wait ends

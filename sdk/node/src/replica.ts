@@ -9,8 +9,10 @@ import { runInSlices } from "./slices.js";
 
 /** Limits the warnings about the kills that one change of history drops. */
 const MAX_NAMED_KILLS = 1000;
-/** A first progress mark of at most this age ends an outage of the start. */
-const MAX_FIRST_MARK_AGE_MS = 15_000;
+/** An older progress mark causes a warning. A first mark of at most this age ends an outage of the start. */
+const MAX_MARK_AGE_MS = 15_000;
+/** While the flags are newer than this, a broken stream causes no warning. A silent stream takes longer to fail, so it does. */
+const HARMLESS_AGE_MS = 10_000;
 
 /** When a server sent a progress mark, by the monotonic clock, and how old its data was then. */
 interface Mark {
@@ -63,6 +65,8 @@ export class Replica implements Kept {
   #announced: "READY" | "STALE" | undefined;
   /** Lasts from a failed stream until a server confirms the flags. `topics` are the kinds of failure that were reported. */
   #outage: { began: number; topics: Set<string> } | undefined;
+  /** Whether a warning has reported a failure or old flags, and no server has confirmed the flags since. */
+  #warned = false;
   #reportedUnreadable = new Set<string>();
   #staleTimer: NodeJS.Timeout | undefined;
 
@@ -73,6 +77,11 @@ export class Replica implements Kept {
 
   get ageMs(): number {
     return performance.now() - this.#knownAt;
+  }
+
+  /** How long the outage has lasted, or 0 if there is none. */
+  get outageMs(): number {
+    return this.#outage ? performance.now() - this.#outage.began : 0;
   }
 
   get stale(): boolean {
@@ -167,16 +176,34 @@ export class Replica implements Kept {
 
   /** Records a failed stream, and reports it unless this outage has already had a failure of the same topic. */
   lose(error: Error, topic: string): void {
+    const isHarmless = !this.#outage && !this.error && this.ageMs < HARMLESS_AGE_MS; // unless the next stream fails too
     this.error = error;
     this.#outage ??= { began: performance.now(), topics: new Set() };
-    if (!this.#outage.topics.has(topic)) this.events.disconnected(error);
+    const isNew = !this.#outage.topics.has(topic);
     this.#outage.topics.add(topic);
+    if ((isNew && topic !== "outage") || (!this.#warned && !isHarmless)) this.#warn(error.message);
+    if (isNew) this.events.emit({ kind: "ERROR", flags: [], error });
+  }
+
+  #warn(message: string): void {
+    this.#warned = true;
+    this.events.log(message);
+  }
+
+  /** Logs the first progress mark that shows old flags, and the recovery after a warning. */
+  #logMark({ ageMs }: Mark): void {
+    if (ageMs > MAX_MARK_AGE_MS) {
+      if (!this.#warned) this.#warn("the upstream has lost contact with its cluster; serving the last known flags");
+    } else if (this.#warned && !this.#outage) {
+      this.#warned = false;
+      this.events.log("the subscription has recovered, and the flags are current");
+    }
   }
 
   /** Ends the outage if a mark confirms the flags, so that READY is emitted again. See "Outages" in sdk/spec/stream.md. */
   #recover({ sentAt, ageMs }: Mark): void {
     if (!this.#outage) return;
-    const confirms = sentAt - this.#outage.began >= 2 * ageMs || (!this.synced && ageMs <= MAX_FIRST_MARK_AGE_MS);
+    const confirms = sentAt - this.#outage.began >= 2 * ageMs || (!this.synced && ageMs <= MAX_MARK_AGE_MS);
     if (!confirms) return;
     this.#outage = undefined;
     this.events.connected();
@@ -211,7 +238,10 @@ export class Replica implements Kept {
       this.#assembly.reset = false;
       this.resetAt = performance.now();
     }
-    if (mark) this.#recover(mark);
+    if (mark) {
+      this.#recover(mark);
+      this.#logMark(mark);
+    }
     this.synced ||= knownAt !== undefined;
     this.copy = next;
     this.complete = true;

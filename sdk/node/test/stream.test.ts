@@ -204,9 +204,11 @@ for (const [name, revision, epoch, ageMs, want] of [
   });
 }
 
-test("backoff: doubles up to 30 s", (t) => {
+test("backoff: doubles up to 5 s in the first minute of an outage, and then up to 30 s", (t) => {
   t.mock.method(Math, "random", () => 0.5);
-  assert.deepEqual([0, 1, 2, 6, 5000].map(backoff), [250, 500, 1000, 15_000, 15_000]);
+  const pausesAfter = (outageMs: number) => [0, 1, 2, 6, 5000].map((failures) => backoff(failures, outageMs));
+  assert.deepEqual(pausesAfter(59_000), [250, 500, 1000, 2500, 2500]);
+  assert.deepEqual(pausesAfter(60_000), [250, 500, 1000, 15_000, 15_000]);
 });
 
 test("reports: survive an outage, contain only IDs, and are sent once", async (t) => {

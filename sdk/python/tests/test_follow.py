@@ -192,8 +192,8 @@ def test_follow_reports_a_rejected_field_that_it_did_not_send(scripted: Scripted
 
 
 def test_backoff_is_jittered_and_bounded() -> None:
-    for failures, limit in [(0, 0.5), (3, 4), (100_000, 30)]:
-        pauses = [backoff(failures) for _ in range(200)]
+    for failures, outage, limit in [(0, 0, 0.5), (3, 0, 4), (100_000, 59, 5), (100_000, 60, 30)]:
+        pauses = [backoff(failures, outage) for _ in range(200)]
         assert 0 <= min(pauses) < limit / 2 < max(pauses) <= limit
 
 

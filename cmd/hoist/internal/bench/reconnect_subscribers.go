@@ -9,7 +9,7 @@ import (
 
 	"github.com/hoistflags/hoist/cmd/hoist/internal/processes"
 	"github.com/hoistflags/hoist/cmd/hoist/internal/timing"
-	"github.com/hoistflags/hoist/transport/client"
+	"github.com/hoistflags/hoist/internal/system/backoff"
 )
 
 // reconnectGroup is a set of subscribers that reconnect when their server restarts.
@@ -51,10 +51,10 @@ func (g *reconnectGroup) startSubscribers(ctx context.Context, r *reconnectOptio
 
 // followWithRetries subscribes until ctx ends, with the same backoff as the Go client.
 func (g *reconnectGroup) followWithRetries(ctx context.Context, s *subscriber) error {
-	for failures := 0; ctx.Err() == nil; {
+	for failures, servedAt := 0, time.Now(); ctx.Err() == nil; {
 		progressed, pause, err := g.follow(ctx, s)
 		if progressed {
-			failures = 0
+			failures, servedAt = 0, time.Now()
 		}
 		switch {
 		case errors.Is(err, errStreamGap):
@@ -63,7 +63,7 @@ func (g *reconnectGroup) followWithRetries(ctx context.Context, s *subscriber) e
 			g.rejected.Add(1)
 		}
 		if err != nil {
-			pause = client.Backoff(failures)
+			pause = backoff.Delay(failures, time.Since(servedAt))
 			failures++
 		}
 		timing.SleepUntil(ctx, time.Now().Add(pause))

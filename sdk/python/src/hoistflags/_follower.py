@@ -25,12 +25,16 @@ FIRST_ANSWER = 5.0  # the timeout until the first progress mark, so that a dead 
 UNBUFFERED_LEAD = 0.5  # servers end a poll after 1 s; if its first progress mark arrives this much earlier, nothing buffers the response
 FIRST_PAUSE = 0.5
 LONGEST_PAUSE = 30.0
+LONGEST_EARLY_PAUSE = 5.0  # most outages are short, and a client misses kills while it waits
+EARLY_OUTAGE = 60.0  # the part of an outage to which that limit applies
+HARMLESS_AGE = 10.0  # while the flags are newer, a broken stream causes no warning; a silent stream takes longer to fail, so it does
 UNCONFIRMED_JITTER = 7.0  # longest random delay before leaving an unconfirmed stream, so that clients do not reconnect together
 
 
-def backoff(failures: int) -> float:
+def backoff(failures: int, outage: float) -> float:
     """Return an exponential backoff with full jitter, so that clients that lost the same server do not reconnect together."""
-    return chance.uniform(0, min(LONGEST_PAUSE, FIRST_PAUSE * 2 ** min(failures, 16)))
+    limit = LONGEST_EARLY_PAUSE if outage < EARLY_OUTAGE else LONGEST_PAUSE
+    return chance.uniform(0, min(limit, FIRST_PAUSE * 2 ** min(failures, 16)))
 
 
 class Follower:
@@ -54,8 +58,9 @@ class Follower:
         self._polling = False  # the next request is a poll: a stream that the server ends, which makes a buffering proxy deliver it
         self._buffered_polls = 0  # consecutive polls that arrived all at once
         self._first_mark = math.inf  # when the first progress mark of the open stream arrived
-        self._logged: set[str] = set()  # the error kinds that were logged during this outage
-        self._outage_began = -math.inf  # when the first of them was logged
+        self._reported: set[str] = set()  # the error kinds that were reported during this outage
+        self._outage_began = -math.inf  # when the first of them was reported
+        self._warned = False  # a warning has reported a failure or old flags, and no server has confirmed the flags since
 
     def upstream(self) -> Server:
         """Return the connected server, or the next one to try."""
@@ -76,7 +81,8 @@ class Follower:
                 if self._superseded and not self._assembly.gap:
                     continue
                 untried = self._live.starting and self._failures < len(self._servers) - 1
-                pause = 0 if untried else backoff(self._failures)  # try every address before the cache wait ends
+                outage = time.monotonic() - self._outage_began if self._reported else 0
+                pause = 0 if untried else backoff(self._failures, outage)  # try every address before the cache wait ends
                 self._lost(self._diagnose(error))
             if not self._stopped.is_set():  # when stopping, keep the server that worked for the final reports
                 if not polled or self._failures or self._live.received.age > SILENCE:  # a poll ends without a reason to leave its server
@@ -155,7 +161,7 @@ class Follower:
                 if confirmer:
                     confirmer.observe(frame, served_now, self._live.received.revision)
                 if "progress" in frame and time.monotonic() - began > LONGEST_PAUSE + jitter and self._live.received.age > SILENCE + jitter:
-                    return backoff(0)  # the server responds but has lost its leader; another may be more current, also at this address
+                    return backoff(0, 0)  # the server has lost its leader; another may be more current, also at this address
         raise ConnectionError("the stream ended without a go-away")
 
     def _diagnose(self, error: Exception) -> Exception:
@@ -216,10 +222,16 @@ class Follower:
     def _record_mark(self, served: State, sent_at: float, age: float) -> State:
         """Return the state after a progress mark, which ends an outage if it confirms the flags. See "Outages" in sdk/spec/stream.md."""
         confirms = sent_at - self._outage_began >= 2 * age or (not served.synced and age <= SILENCE)
-        if not served.synced or (confirms and served.outage):
-            log.info("subscribed to %s at revision %d", self.upstream().address, self._assembly.revision)
         if confirms:
-            self._logged.clear()
+            self._reported.clear()
+        recovers = self._warned and not self._reported and age <= SILENCE
+        if not served.synced or recovers:
+            log.info("subscribed to %s at revision %d", self.upstream().address, self._assembly.revision)
+        if recovers:
+            self._warned = False
+        elif not self._warned and age > SILENCE:
+            self._warned = True
+            log.warning("the upstream has lost contact with its cluster; serving the last known flags")
         return replace(served, synced=True, confirmed=self._covered, outage="" if confirms else served.outage)
 
     def _lost(self, error: Exception) -> None:
@@ -228,12 +240,15 @@ class Follower:
         message = f"subscription to {self.upstream().address} failed: {describe(error)}"
         # Log and emit once per outage, and once more if a server rejects the client, which needs an operator's attention.
         kind = error.code if isinstance(error, ServerError) and error.code != "unavailable" else ""
-        known, state = kind in self._logged, self._live.received
+        known, state = kind in self._reported, self._live.received
         served = "the last known flags" if state.snapshot.epoch else "your defaults"
-        log.log(logging.DEBUG if known else logging.WARNING, "%s; serving %s and retrying", message, served)
-        if not self._logged:
+        harmless = not self._reported and state.connected and state.age < HARMLESS_AGE  # unless the next stream fails too
+        warns = (kind != "" and not known) or not (self._warned or harmless)
+        self._warned |= warns
+        log.log(logging.WARNING if warns else logging.DEBUG, "%s; serving %s and retrying", message, served)
+        if not self._reported:
             self._outage_began = time.monotonic()
-        self._logged.add(kind)
+        self._reported.add(kind)
         self._failures += 1
         self._refusals += isinstance(error, ConnectionRefusedError | socket.gaierror)
         if not state.synced and self._failures == len(self._servers):

@@ -99,7 +99,6 @@ final class Events {
   }
 
   void disconnected(String message) {
-    log(message);
     emit(new Event(Kind.ERROR, List.of(), message));
   }
 

@@ -28,6 +28,12 @@ final class Follower {
   private static final int FIRST_PAUSE_MS = 500;
   private static final int LONGEST_PAUSE_MS = 30_000;
 
+  /** Most outages are short, and a client misses kills while it waits. */
+  private static final int LONGEST_EARLY_PAUSE_MS = 5000;
+
+  /** The part of an outage to which that limit applies. */
+  private static final int EARLY_OUTAGE_MS = 60_000;
+
   /** The longest random delay before leaving an unconfirmed stream. It spreads reconnections. */
   private static final int UNCONFIRMED_JITTER_MS = 7_000;
 
@@ -251,10 +257,10 @@ final class Follower {
    */
   private double recordFailure(Throwable cause) {
     String message = "subscription to " + server().address + " failed: " + Server.describe(cause);
-    replica.lose(new HoistException(message, cause));
-    replica.reportFailure(ServerError.permanentCode(cause), message);
+    replica.reportFailure(ServerError.permanentCode(cause), new HoistException(message, cause));
+    int limitMs = replica.outageMs() < EARLY_OUTAGE_MS ? LONGEST_EARLY_PAUSE_MS : LONGEST_PAUSE_MS;
     double pauseMs =
-        Clock.jitter(Math.min(LONGEST_PAUSE_MS, Math.scalb((double) FIRST_PAUSE_MS, failures++)));
+        Clock.jitter(Math.min(limitMs, Math.scalb((double) FIRST_PAUSE_MS, failures++)));
     if (replica.synced || failures > servers.size()) {
       return pauseMs;
     }

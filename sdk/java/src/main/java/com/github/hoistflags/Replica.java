@@ -22,8 +22,17 @@ final class Replica {
   /** Limits the warnings about the kills that one change of history drops. */
   private static final int MAX_NAMED_KILLS = 1000;
 
-  /** A first progress mark of at most this age ends an outage of the start. */
-  private static final int MAX_FIRST_MARK_AGE_MS = 15_000;
+  /**
+   * An older progress mark causes a warning. A first mark of at most this age ends an outage of the
+   * start.
+   */
+  private static final int MAX_MARK_AGE_MS = 15_000;
+
+  /**
+   * While the flags are newer than this, a broken stream causes no warning. A silent stream takes
+   * longer to fail, so it does.
+   */
+  private static final int HARMLESS_AGE_MS = 10_000;
 
   volatile Copy copy = Copy.NONE;
 
@@ -64,6 +73,12 @@ final class Replica {
 
   /** The kinds of failure in this outage, if there is one. Only the stream's thread uses it. */
   private final Set<String> outageCauses = new HashSet<>();
+
+  /**
+   * Whether a warning has reported a failure or old flags, and no server has confirmed the flags
+   * since. Only the stream's thread uses it.
+   */
+  private boolean warned;
 
   private double outageBegan;
   private boolean closed;
@@ -148,13 +163,38 @@ final class Replica {
     error = closed ? error : cause;
   }
 
-  /** Reports a failed stream, unless this outage has already had a failure of the same kind. */
-  void reportFailure(String kind, String message) {
+  /**
+   * Records a failed stream, and reports it unless this outage has already had a failure of the
+   * same kind. The kind is empty except for a rejection.
+   */
+  void reportFailure(String kind, HoistException failure) {
+    boolean isHarmless = outageCauses.isEmpty() && error == null && ageMs() < HARMLESS_AGE_MS;
+    lose(failure);
     if (outageCauses.isEmpty()) {
       outageBegan = Clock.now();
     }
-    if (outageCauses.add(kind)) {
-      events.disconnected(message);
+    boolean isNew = outageCauses.add(kind);
+    if ((isNew && !kind.isEmpty()) || (!warned && !isHarmless)) {
+      warned = true;
+      events.log(failure.getMessage());
+    }
+    if (isNew) {
+      events.disconnected(failure.getMessage());
+    }
+  }
+
+  /** Returns how long the outage has lasted, or 0 if there is none. */
+  double outageMs() {
+    return outageCauses.isEmpty() ? 0 : Clock.now() - outageBegan;
+  }
+
+  /** Logs the first progress mark that shows old flags. */
+  private void logMark(double ageMs) {
+    if (ageMs <= MAX_MARK_AGE_MS) {
+      warned &= !outageCauses.isEmpty();
+    } else if (!warned) {
+      warned = true;
+      events.log("the upstream has lost contact with its cluster; serving the last known flags");
     }
   }
 
@@ -163,7 +203,7 @@ final class Replica {
    * sdk/spec/stream.md.
    */
   private void recover(double sentAt, double ageMs) {
-    if (sentAt - outageBegan >= 2 * ageMs || (!synced && ageMs <= MAX_FIRST_MARK_AGE_MS)) {
+    if (sentAt - outageBegan >= 2 * ageMs || (!synced && ageMs <= MAX_MARK_AGE_MS)) {
       outageCauses.clear();
       events.connected();
       announced = announced == Kind.READY ? null : announced;
@@ -220,8 +260,11 @@ final class Replica {
       warnOfDroppedKills(next);
     }
     earlyKills.values().removeIf(kill -> !sameHistory || kill.revision <= next.revision());
-    if (confirmedAt != Clock.NEVER && !outageCauses.isEmpty()) {
-      recover(sentAt, sentAt - confirmedAt);
+    if (confirmedAt != Clock.NEVER) {
+      if (!outageCauses.isEmpty()) {
+        recover(sentAt, sentAt - confirmedAt);
+      }
+      logMark(sentAt - confirmedAt);
     }
     synced |= confirmedAt != Clock.NEVER;
     resumable = true;

@@ -257,3 +257,15 @@ func TestConflict_CallsOnlyARemovedPartRemoved(t *testing.T) {
 	mustRun(t, "flag", "rule", "remove", "beta", "pro")
 	mustFail(t, failure.ExitConflict, "has been removed", "change", "apply", ofRule)
 }
+
+func TestChangeCommands_CheckTheEnvironmentOption(t *testing.T) {
+	t.Parallel()
+	startDevServer(t)
+	token := strings.TrimSpace(mustRun(t, "token", "create", "--kind", "admin", "--role", "approver", "--owner", "bob"))
+	id := openRequest(t, "flag", "create", "beta", "--enabled", "-e", "production")
+	mustRun(t, "change", "approve", id, "-e", "production", "--token", token)
+	mustFail(t, failure.ExitUsage, "belongs to production", "change", "apply", id, "-e", "staging")
+	mustFail(t, failure.ExitNotFound, "beta", "flag", "get", "beta", "-e", "production")
+	mustRun(t, "change", "apply", id, "-e", "production")
+	mustRun(t, "flag", "get", "beta", "-e", "production")
+}

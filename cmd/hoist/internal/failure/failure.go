@@ -225,7 +225,8 @@ func Unreachable(addr string, err error) error {
 	}
 	if IsConnectionLost(err) {
 		return &Error{Code: ExitUnavailable, Message: fmt.Sprintf("the connection to %s broke before the response was complete", addr),
-			Try: "the command again; if this persists, the port may belong to another program or be a server's peer port", Cause: err}
+			Try:   "the command again, then hoist cluster status; a server or a load balancer closed the connection, or the port is wrong",
+			Cause: err}
 	}
 	var remote *connect.Error
 	if errors.As(err, &remote) && remote.Code() == connect.CodeUnavailable && client.Info(err) == nil {

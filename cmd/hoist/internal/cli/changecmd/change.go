@@ -40,6 +40,11 @@ func Change(a *command.App) *cobra.Command {
 		scheduleTransitionCommand(a, changeWorkflow, "Apply an approved change request at a given time"),
 		transitionCommand(a, changeWorkflow, "cancel", "Cancel a change request that has not been applied", "cancelled"),
 	)
+	for _, sub := range c.Commands() {
+		if sub.Flags().Lookup("env") == nil {
+			addEnvironmentCheck(a, sub)
+		}
+	}
 	c.Long = `Flags in a protected environment (by default, production) cannot be edited directly. An edit waits in a change request until it has enough
 approvals, and is then applied atomically. Every command that a policy can reject opens a change request with --change TITLE:
 

@@ -48,7 +48,7 @@ func TestProxies_RouteUsersByDecisionEndpoint(t *testing.T) {
 			skipUnlessInstalled(t, proxy.name)
 			hoist, stop := startStoppableDevServer(t, manifest)
 			version := func(name string) string {
-				backend := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { fmt.Fprint(w, name) }))
+				backend := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) { serveShop(name, w, r) }))
 				t.Cleanup(backend.Close)
 				return backend.Listener.Addr().String()
 			}
@@ -109,6 +109,7 @@ func TestProxies_RouteUsersByDecisionEndpoint(t *testing.T) {
 				}
 			}
 			require.InDelta(t, 60, canaries, 25)
+			requireOrdinaryTraffic(t, free, map[string]string{"stable": "", "canary": "uid=" + canary})
 
 			hoist.runCLI(t, "flag", "kill", "checkout")
 			for i := range 30 {
@@ -123,6 +124,7 @@ func TestProxies_RouteUsersByDecisionEndpoint(t *testing.T) {
 			for i := range 30 {
 				require.Equal(t, "stable", get(fmt.Sprint("user-", i)), "while hoist is away")
 			}
+			requireUpload(t, free, "uid="+canary, "stable")
 		})
 	}
 }

@@ -82,14 +82,10 @@ func newProxyFixtureWithShopRoute(t *testing.T, proxy realProxy) *proxyFixture {
 	t.Cleanup(r.client.CloseIdleConnections)
 	version := func(name string) *httptest.Server {
 		backend := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, request *http.Request) {
-			if request.URL.Path == "/socket" {
-				serveWebSocket(name).ServeHTTP(w, request)
-				return
-			}
 			if name == "canary" && r.canaryFails.Load() {
 				w.WriteHeader(http.StatusInternalServerError)
 			}
-			fmt.Fprint(w, name)
+			serveShop(name, w, request)
 		}))
 		t.Cleanup(backend.Close)
 		return backend

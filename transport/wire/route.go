@@ -36,7 +36,7 @@ func EncodeRouteStatus(env *fsm.Environment, r *model.Route) *hoistv1.Route {
 	if err != nil {
 		m.Problem = err.Error()
 	} else {
-		m.Wanted, m.WantedSince = encodeShares(split.Shares()), since
+		m.Wanted, m.WantedSince, m.AnonymousTarget = encodeShares(split.Shares()), since, split.Nobody
 	}
 	if every := r.CountEvery(env.LiveRollouts()); every > 0 {
 		m.CountEvery = durationpb.New(every.Of())

@@ -79,6 +79,9 @@ func (items Items) PutFlag(ctx context.Context, req Request, scope model.Scope, 
 	if !req.KnowsDisabledRules && len(flag.Rules) > 0 {
 		builder = keepingRulesDisabled(put, builder)
 	}
+	if req.KeepsAnonymousTarget && flag.Default != nil && flag.Default.Split != nil {
+		builder = keepingAnonymousTarget(put, builder)
+	}
 	return items.writeDefinition(ctx, req, scope, put, builder)
 }
 

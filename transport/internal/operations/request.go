@@ -22,6 +22,8 @@ type Request struct {
 
 	KnowsDisabledRules bool // the client knows Rule.Disabled, so a put of a flag without that field enables the rule on purpose
 
+	KeepsAnonymousTarget bool // a put of a flag may set the `missing` of its default; see serveKeepingAnonymous
+
 	fingerprint []byte
 	anonymous   bool // no token is required, because the first token is being created
 

@@ -20,14 +20,18 @@ func (items Items) SetSplit(
 ) (*hoistv1.Receipt, error) {
 	var revision uint64
 	builder := computedCommand(func(state *fsm.State) (fsm.Command, error) {
-		_, record, err := FindSplitFlag(state, scope, key)
+		env, record, err := FindSplitFlag(state, scope, key)
 		if err != nil {
 			return nil, err
 		}
 		revision = record.Revision
 		f := *record.Flag()
-		f.Default, err = buildServe(&f, weights)
-		return fsm.PutFlag{Scope: scope, Flag: &f}, err
+		serve, err := buildServe(&f, weights)
+		if err != nil {
+			return nil, err
+		}
+		f.Default = serveKeepingAnonymous(env, key, serve)
+		return fsm.PutFlag{Scope: scope, Flag: &f}, nil
 	})
 	builder.flagRevision = &revision
 	return items.write(ctx, req, builder)

@@ -72,6 +72,7 @@ const (
 	Emergency     Code = "emergency"             // the write skipped approval, and is reviewed afterwards
 	NeedsKey      Code = "needs-key"             // a split of 100 % leaves out the users without a targeting key
 
+	AnonymousTarget  Code = "anonymous-target"        // a route's requests without a user move, or stay at a target with 0 %
 	AbortedBefore    Code = "aborted-before"          // the last rollout of the same candidate was aborted
 	SplitInRule      Code = phrase.CodeSplitInRule    // a rollout controls the default, although the percentage is in a rule
 	DuringFreeze     Code = "during-freeze"           // the write can give a frozen flag to more users

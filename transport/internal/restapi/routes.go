@@ -60,6 +60,8 @@ type routeBody struct {
 	Wanted []model.RouteShare `json:"wanted,omitempty"`
 	// Revision at which the traffic split in `wanted` last changed.
 	WantedSince uint64 `json:"wantedSince,omitempty"`
+	// The backend that should get the requests without a user.
+	AnonymousTarget string `json:"anonymousTarget,omitempty"`
 	// Why hoist cannot derive a traffic split from the flag.
 	Problem string `json:"problem,omitempty"`
 	// The status that each proxy last reported.
@@ -104,7 +106,7 @@ func routeStatusOf(env *fsm.Environment, r *model.Route, at *rest.Position) rout
 	if err != nil {
 		out.Problem = err.Error()
 	} else {
-		out.Wanted, out.WantedSince = split.Shares(), since
+		out.Wanted, out.WantedSince, out.AnonymousTarget = split.Shares(), since, split.Nobody
 	}
 	for i := range r.Outputs {
 		o := &r.Outputs[i]

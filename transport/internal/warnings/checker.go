@@ -46,6 +46,7 @@ var warningChecks = []warningCheck{
 	(*Checker).commandWarnings,
 	(*Checker).haltedByKillWarnings,
 	(*Checker).routeWarnings,
+	(*Checker).anonymousTargetWarnings,
 	(*Checker).scheduleWarnings,
 	(*Checker).changeWarnings,
 	(*Checker).emptyScheduleWarnings,

@@ -52,7 +52,12 @@ function writeEdit(environment: string, draft: Draft, options: WriteOptionsJson,
     : writeAt(
         startAt,
         "FlagService/Put",
-        { environment, flag: withRemovedEnds(definitionOf(draft), draft.base.flag, draft.request), write: options },
+        {
+          environment,
+          flag: withRemovedEnds(definitionOf(draft), draft.base.flag, draft.request),
+          keepAnonymousTarget: true,
+          write: options,
+        },
         proposal,
       );
 }

@@ -8,6 +8,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/hoistflags/hoist/cmd/hoist/internal/failure"
+	"github.com/hoistflags/hoist/cmd/hoist/internal/hoisttest"
 )
 
 func TestRoute_Lifecycle(t *testing.T) {
@@ -118,4 +119,75 @@ func TestRoute_ReportsOffVariantWithoutTarget(t *testing.T) {
 
 	mustRun(t, append(create, "v3=pool-3,v2=pool-2,v1=pool-1")...)
 	require.NotContains(t, mustRun(t, "doctor"), "route web")
+}
+
+// createSlotRoute creates a route whose live variant, green, is not its first target.
+func createSlotRoute(t *testing.T) {
+	t.Helper()
+	mustRun(t, "flag", "create", "slot", "--type", "string", "--variant", "blue=b", "--variant", "green=g", "--variant", "red=r",
+		"--default", "green", "--off", "green", "--enabled")
+	mustRun(t, "route", "create", "shop", "--flag", "slot", "--user", "cookie:uid", "--to", "blue=blue,green=green,red=red")
+}
+
+func TestRoute_KeepsRequestsWithoutUserUntilTheirVariantHasNoShare(t *testing.T) {
+	t.Parallel()
+	url := startDevServer(t, "--insecure-no-auth")
+	createSlotRoute(t)
+	for name, setSplit := range map[string]func(weights string){
+		"set-split": func(weights string) {
+			requireOutput(t, "requests without cookie:uid go to", "route", "set-split", "shop", weights)
+		},
+		"flag set": func(weights string) { mustRun(t, "flag", "set", "slot", "--split", weights) },
+		"REST": func(weights string) {
+			body := `{"weights":{"` + strings.NewReplacer("=", `":`, "%", "", ",", `,"`).Replace(weights) + `}}`
+			request, err := http.NewRequest(http.MethodPut, url+"/api/v1/splits/slot?environment=dev", strings.NewReader(body))
+			require.NoError(t, err)
+			request.Header.Set("Content-Type", "application/json")
+			response, err := http.DefaultClient.Do(request)
+			require.NoError(t, err)
+			require.NoError(t, response.Body.Close())
+			require.Equal(t, http.StatusOK, response.StatusCode)
+		},
+	} {
+		for _, step := range [][2]string{
+			{"green=99%,blue=1%", "green"}, {"green=1%,blue=99%", "green"}, {"green=0%,blue=10%,red=90%", "red"},
+			{"red=0%,green=100%", "green"},
+		} {
+			setSplit(step[0])
+			require.Contains(t, mustRun(t, "route", "status", "shop"), "requests without cookie:uid go to "+step[1], "%s %s", name, step[0])
+		}
+		require.NotContains(t, mustRun(t, "flag", "get", "slot", "-o", "json"), "weights", name)
+	}
+
+	mustRun(t, "route", "set-split", "shop", "blue=100%")
+	mustRun(t, "flag", "kill", "slot")
+	mustRun(t, "route", "set-split", "shop", "green=99%,blue=1%")
+	mustRun(t, "flag", "unkill", "slot")
+	requireOutput(t, "requests without cookie:uid go to green", "route", "status", "shop")
+
+	mustRun(t, "flag", "create", "unrouted", "--enabled")
+	mustRun(t, "flag", "set", "unrouted", "--split", "on=10%")
+	require.NotContains(t, mustRun(t, "flag", "get", "unrouted", "-o", "json"), `"missing"`)
+}
+
+func TestRoute_WarnsIfDefinitionMovesRequestsWithoutUser(t *testing.T) {
+	t.Parallel()
+	startDevServer(t)
+	createSlotRoute(t)
+	apply := func(split string, options ...string) string {
+		file := hoisttest.WriteTempFile(t, "flags.yaml", `flags: [{key: slot, type: string, enabled: true, "off": green,
+  variants: {blue: b, green: g, red: r}, default: {split: {`+split+`}}}]`)
+		got := runHoist(t, append([]string{"apply", file}, options...)...)
+		require.Zero(t, got.Code, got.Stderr)
+		return got.Stdout + got.Stderr
+	}
+	const onePercent = "weights: [{variant: green, weight: 99000}, {variant: blue, weight: 1000}]"
+	const moves = "route shop moves all requests without cookie:uid from green to blue"
+	require.Contains(t, apply(onePercent, "--change", "One percent"), moves)
+	require.NotContains(t, apply("missing: green, "+onePercent), "without cookie:uid")
+	require.Contains(t, apply("missing: green, weights: [{variant: blue, weight: 100000}]"), "to green, although that target has 0%")
+	require.Contains(t, apply(onePercent), moves)
+
+	// A stored split without `missing` keeps its rule.
+	requireOutput(t, "requests without cookie:uid go to blue", "route", "set-split", "shop", "green=90%,blue=10%")
 }

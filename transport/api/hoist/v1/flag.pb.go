@@ -1930,10 +1930,13 @@ type PutFlagRequest struct {
 	Environment string                 `protobuf:"bytes,1,opt,name=environment,proto3" json:"environment,omitempty"`
 	Flag        *Flag                  `protobuf:"bytes,2,opt,name=flag,proto3" json:"flag,omitempty"`
 	// The end dates to set or to delete in the same write. Those of other targets stay.
-	TargetEnds    []*TargetEnd  `protobuf:"bytes,3,rep,name=target_ends,json=targetEnds,proto3" json:"target_ends,omitempty"`
-	Write         *WriteOptions `protobuf:"bytes,15,opt,name=write,proto3" json:"write,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	TargetEnds []*TargetEnd `protobuf:"bytes,3,rep,name=target_ends,json=targetEnds,proto3" json:"target_ends,omitempty"`
+	// If a route follows the flag and the write changes the percentages of the default, the server sets the split's `missing`, so that
+	// requests without a user keep their variant until it has 0 %. Otherwise the split is stored as it was sent.
+	KeepAnonymousTarget bool          `protobuf:"varint,4,opt,name=keep_anonymous_target,json=keepAnonymousTarget,proto3" json:"keep_anonymous_target,omitempty"`
+	Write               *WriteOptions `protobuf:"bytes,15,opt,name=write,proto3" json:"write,omitempty"`
+	unknownFields       protoimpl.UnknownFields
+	sizeCache           protoimpl.SizeCache
 }
 
 func (x *PutFlagRequest) Reset() {
@@ -1985,6 +1988,13 @@ func (x *PutFlagRequest) GetTargetEnds() []*TargetEnd {
 		return x.TargetEnds
 	}
 	return nil
+}
+
+func (x *PutFlagRequest) GetKeepAnonymousTarget() bool {
+	if x != nil {
+		return x.KeepAnonymousTarget
+	}
+	return false
 }
 
 func (x *PutFlagRequest) GetWrite() *WriteOptions {
@@ -3316,12 +3326,13 @@ const file_hoist_v1_flag_proto_rawDesc = "" +
 	"\x0fGetFlagResponse\x12)\n" +
 	"\x05state\x18\x01 \x01(\v2\x13.hoist.v1.FlagStateR\x05state\x122\n" +
 	"\btimeline\x18\x02 \x01(\v2\x16.hoist.v1.FlagTimelineR\btimeline\x12.\n" +
-	"\bposition\x18\x0f \x01(\v2\x12.hoist.v1.PositionR\bposition\"\xba\x01\n" +
+	"\bposition\x18\x0f \x01(\v2\x12.hoist.v1.PositionR\bposition\"\xee\x01\n" +
 	"\x0ePutFlagRequest\x12 \n" +
 	"\venvironment\x18\x01 \x01(\tR\venvironment\x12\"\n" +
 	"\x04flag\x18\x02 \x01(\v2\x0e.hoist.v1.FlagR\x04flag\x124\n" +
 	"\vtarget_ends\x18\x03 \x03(\v2\x13.hoist.v1.TargetEndR\n" +
-	"targetEnds\x12,\n" +
+	"targetEnds\x122\n" +
+	"\x15keep_anonymous_target\x18\x04 \x01(\bR\x13keepAnonymousTarget\x12,\n" +
 	"\x05write\x18\x0f \x01(\v2\x16.hoist.v1.WriteOptionsR\x05write\"I\n" +
 	"\tTargetEnd\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12*\n" +

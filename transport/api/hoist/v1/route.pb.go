@@ -54,6 +54,8 @@ type Route struct {
 	Warnings []*Problem `protobuf:"bytes,15,rep,name=warnings,proto3" json:"warnings,omitempty"`
 	// The targets that a kill or a disable uses at a proxy that lacks the off variant's target. The proxy uses the first that it has.
 	FallbackTargets []string `protobuf:"bytes,16,rep,name=fallback_targets,json=fallbackTargets,proto3" json:"fallback_targets,omitempty"`
+	// The target of requests without a user in the desired split.
+	AnonymousTarget string `protobuf:"bytes,17,opt,name=anonymous_target,json=anonymousTarget,proto3" json:"anonymous_target,omitempty"`
 	unknownFields   protoimpl.UnknownFields
 	sizeCache       protoimpl.SizeCache
 }
@@ -198,6 +200,13 @@ func (x *Route) GetFallbackTargets() []string {
 		return x.FallbackTargets
 	}
 	return nil
+}
+
+func (x *Route) GetAnonymousTarget() string {
+	if x != nil {
+		return x.AnonymousTarget
+	}
+	return ""
 }
 
 // RouteMatch assigns a variant to requests in which a header or cookie has a given value.
@@ -1186,7 +1195,7 @@ var File_hoist_v1_route_proto protoreflect.FileDescriptor
 
 const file_hoist_v1_route_proto_rawDesc = "" +
 	"\n" +
-	"\x14hoist/v1/route.proto\x12\bhoist.v1\x1a\x1egoogle/protobuf/duration.proto\x1a\x1fgoogle/protobuf/timestamp.proto\x1a\x15hoist/v1/common.proto\"\xfd\x04\n" +
+	"\x14hoist/v1/route.proto\x12\bhoist.v1\x1a\x1egoogle/protobuf/duration.proto\x1a\x1fgoogle/protobuf/timestamp.proto\x1a\x15hoist/v1/common.proto\"\xa8\x05\n" +
 	"\x05Route\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x12\n" +
 	"\x04flag\x18\x02 \x01(\tR\x04flag\x12\x12\n" +
@@ -1207,7 +1216,8 @@ const file_hoist_v1_route_proto_rawDesc = "" +
 	"\vcount_every\x18\x0e \x01(\v2\x19.google.protobuf.DurationR\n" +
 	"countEvery\x12-\n" +
 	"\bwarnings\x18\x0f \x03(\v2\x11.hoist.v1.ProblemR\bwarnings\x12)\n" +
-	"\x10fallback_targets\x18\x10 \x03(\tR\x0ffallbackTargets\"L\n" +
+	"\x10fallback_targets\x18\x10 \x03(\tR\x0ffallbackTargets\x12)\n" +
+	"\x10anonymous_target\x18\x11 \x01(\tR\x0fanonymousTarget\"L\n" +
 	"\n" +
 	"RouteMatch\x12\x0e\n" +
 	"\x02on\x18\x01 \x01(\tR\x02on\x12\x14\n" +

@@ -14,6 +14,11 @@ function Route({ route }: { route: RouteJson }) {
       <Fact icon={route.problem ? "warn" : "pipeline"}>
         <b>{route.key}</b>: {route.problem || formatSplit(route.wanted)}
       </Fact>
+      {route.anonymousTarget && (
+        <Fact icon="link">
+          Requests without {route.user} go to <code>{route.anonymousTarget}</code>.
+        </Fact>
+      )}
       {route.matches?.map((m) => (
         <Fact key={`${m.on} ${m.value}`} icon="link">
           Requests with {m.on} <code>{m.value}</code> get <code>{m.variant}</code>.

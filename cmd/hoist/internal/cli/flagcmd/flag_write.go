@@ -211,10 +211,17 @@ func needsType(variant string) bool {
 
 // putFlag returns a write that replaces the whole definition.
 func putFlag(flag *hoistv1.Flag, pastTense string) flagWrite {
+	return putFlagWith(flag, pastTense, false)
+}
+
+// putFlagWith is putFlag with the option of the same name in hoistv1.PutFlagRequest, for commands that set only percentages.
+func putFlagWith(flag *hoistv1.Flag, pastTense string, keepAnonymousTarget bool) flagWrite {
 	return flagWrite{
 		pastTense: pastTense,
 		call: func(ctx context.Context, n *remote.Node, _ string, o *hoistv1.WriteOptions) (*hoistv1.FlagReceipt, error) {
-			return n.Flags.Put(ctx, &hoistv1.PutFlagRequest{Environment: n.Environment, Flag: flag, Write: o})
+			return n.Flags.Put(ctx, &hoistv1.PutFlagRequest{
+				Environment: n.Environment, Flag: flag, KeepAnonymousTarget: keepAnonymousTarget, Write: o,
+			})
 		},
 	}
 }
@@ -259,7 +266,7 @@ definition, and only --if-revision guards against concurrent edits.`,
 		if err := fields.apply(cmd, flag, w); err != nil {
 			return err
 		}
-		write := putFlag(flag, "changed")
+		write := putFlagWith(flag, "changed", cmd.Flags().Changed("split"))
 		write.hidesFlag = cmd.Flags().Changed("enabled") && !flag.GetEnabled()
 		return d.explainInvalidDefault(flag, writeFlag(cmd.Context(), a, n, w, args[0], write))
 	}

@@ -114,7 +114,7 @@ func routeSetSplitCommand(a *command.App) *cobra.Command {
 		Short: "Set the weights of a route manually",
 		Args:  command.Takes("KEY", "WEIGHTS"),
 		Long: `Set the weights by variant or by target. They become the default of the route's flag, so they also apply to SDKs and to the flag's other routes.
-As few users as possible are reassigned.`,
+As few users as possible are reassigned. Requests without a user keep their target until it has 0%.`,
 		Example: "  hoist route set-split shop stable=90%,canary=10%\n  hoist route set-split shop shop-v2=100%",
 	}
 	c.RunE = a.Connected(func(ctx context.Context, n *remote.Node, args []string) error {
@@ -140,12 +140,36 @@ As few users as possible are reassigned.`,
 		if onlyVariant := soleVariant(flag.GetDefault().GetSplit()); onlyVariant != "" {
 			flag.Default = &hoistv1.Serve{Variant: onlyVariant}
 		}
-		write := putFlag(flag, "changed for route "+args[0])
+		write := putFlagWith(flag, "changed for route "+args[0], true)
 		write.singleVariant = true
-		return writeFlag(ctx, a, n, w, flag.GetKey(), write)
+		if err := writeFlag(ctx, a, n, w, flag.GetKey(), write); err != nil {
+			return err
+		}
+		if a.Output == "table" && !w.DryRun && !w.GoesIntoRequest() {
+			reportAnonymousTarget(ctx, a, n, args[0])
+		}
+		return nil
 	})
 	c, w = a.Changing(c, fsm.PutFlag{})
 	return c
+}
+
+// reportAnonymousTarget prints where a route sends requests without a user after a write. A failure does not fail the write.
+func reportAnonymousTarget(ctx context.Context, a *command.App, n *remote.Node, key string) {
+	response, err := n.Routes.Get(ctx, &hoistv1.GetRouteRequest{Environment: n.Environment, Key: key,
+		Read: &hoistv1.ReadOptions{Consistency: hoistv1.Consistency_CONSISTENCY_LINEARIZABLE}})
+	if err != nil {
+		a.Notef("note: cannot read the target of requests without a user: %s", failure.From(err).Message)
+		return
+	}
+	printAnonymousTarget(a, response.GetRoute())
+}
+
+// printAnonymousTarget prints nothing for a route of an older server, and for one without a split.
+func printAnonymousTarget(a *command.App, r *hoistv1.Route) {
+	if r.GetAnonymousTarget() != "" {
+		a.Print("requests without %s go to %s\n", r.GetUser(), r.GetAnonymousTarget())
+	}
 }
 
 // soleVariant returns the variant that has 100% of a split, or "" if there is none or the split has settings to preserve. Serving that
@@ -288,7 +312,9 @@ func routeStatusCommand(a *command.App) *cobra.Command {
 				case r.GetProblem() != "":
 					a.Print("%s\n\n", r.GetProblem())
 				default:
-					a.Print("desired since revision %d: %s\n\n", r.GetWantedSince(), routeWeightsText(r.GetWanted()))
+					a.Print("desired since revision %d: %s\n", r.GetWantedSince(), routeWeightsText(r.GetWanted()))
+					printAnonymousTarget(a, r)
+					a.Print("\n")
 				}
 				for _, warning := range r.GetWarnings() {
 					a.Notef("warning: %s; %s: %s%s", warning.GetMessage(), warning.GetRemedy(), warning.GetCommand(), a.ScopedOptions())

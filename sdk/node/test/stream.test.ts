@@ -123,7 +123,7 @@ for (const [name, answer] of Object.entries(MALFORMED)) {
     good.send(snapshot(1n, []), progress(1n));
     await client.ready();
     assert.deepEqual(kinds(), ["ERROR", "READY"]);
-    assert.match(log.join("\n"), /^hoist: subscription to \P{Cc}+$/u);
+    assert.match(log.join("\n"), /^hoist: subscription to \P{Cc}+\nhoist: the subscription has recovered\P{Cc}+$/u);
   });
 }
 

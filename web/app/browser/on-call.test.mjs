@@ -183,10 +183,10 @@ test("View as user: asks for the attributes of segments, and keeps the context f
   await page.getByRole("row", { name: "reports on by the rule large" }).waitFor();
 });
 
-test("routes: show the split and proxies that failed to apply it", async (t) => {
+test("routes: show the split and proxies that failed to apply it, and keep requests without a user", async (t) => {
   const targets = [
-    { variant: "off", target: "v1" },
     { variant: "on", target: "v2" },
+    { variant: "off", target: "v1" },
   ];
   await hoist.call("RouteService/Put", { environment: "dev", route: { key: "shop", flag: "routed", user: "X-User", targets } });
   const edge = (await hoist.call("TokenService/Create", { kind: "edg", environments: ["dev"] })).secret;
@@ -199,6 +199,12 @@ test("routes: show the split and proxies that failed to apply it", async (t) => 
   const routes = page.getByRole("region", { name: "Routes", exact: true });
   await routes.getByText("shop: v1 100 %").waitFor();
   await routes.getByText("failed to apply the route: no backend v2").waitFor();
+
+  await page.getByRole("button", { name: "Edit the percentages" }).click();
+  await typeInto(page.getByLabel("Percentage of on"), "1");
+  await page.getByRole("button", { name: "Save", exact: true }).click();
+  await routes.getByText("shop: v1 99 %, v2 1 %").waitFor();
+  await routes.getByText("Requests without X-User go to v1.").waitFor();
 });
 
 test("Activity: names the flags that a segment change affects", async (t) => {

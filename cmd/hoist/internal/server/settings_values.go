@@ -89,8 +89,12 @@ func parseSize(key, text string) (int64, error) {
 	case errors.Is(err, strconv.ErrRange) && n > 0, n > math.MaxInt64/unit:
 		return 0, failure.New("--"+option{key: key}.flag()+" 64MiB", "invalid %s %q: the size is too large", key, text)
 	case err != nil, n < 0:
-		return 0, failure.New("--"+option{key: key}.flag()+" 64MiB", "invalid %s %q: expected a size in whole units, such as 64MiB or 1536MiB",
-			key, text)
+		return 0, failure.New(
+			"--"+option{key: key}.flag()+" 64MiB",
+			"invalid %s %q: expected a size in whole units, such as 64MiB or 1536MiB",
+			key,
+			text,
+		)
 	}
 	return n * unit, nil
 }

@@ -1,1 +1,1 @@
-import"./chunk-77AONZPB.js";
+import"./chunk-JJXAN63U.js";

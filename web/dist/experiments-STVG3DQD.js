@@ -1,1 +1,0 @@
-import{b as o,c as r}from"./chunk-37RNM4AZ.js";import"./chunk-JV5CBKPG.js";import"./chunk-UISIVTCK.js";import"./chunk-JWVJDMR4.js";import"./chunk-OK5XKN6U.js";import"./chunk-2OUT42XL.js";import"./chunk-SXNLLZIK.js";import"./chunk-DCHB2WNF.js";import"./chunk-UQVJ3SMB.js";import"./chunk-4JJLH6KH.js";import"./chunk-77AONZPB.js";export{r as Experiments,o as useExperiments};

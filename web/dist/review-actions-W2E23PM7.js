@@ -1,1 +1,0 @@
-import{a as o,b as r}from"./chunk-UPCR3SDZ.js";import"./chunk-ME2JZXTW.js";import"./chunk-SXNLLZIK.js";import"./chunk-ODYE3OIT.js";import"./chunk-ZQ2VE2QL.js";import"./chunk-DCHB2WNF.js";import"./chunk-UQVJ3SMB.js";import"./chunk-4JJLH6KH.js";import"./chunk-77AONZPB.js";export{r as ReviewActions,o as confirmCancel};

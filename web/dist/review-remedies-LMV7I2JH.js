@@ -1,1 +1,0 @@
-import{a as o,b as r,c as m}from"./chunk-ODYE3OIT.js";import"./chunk-ZQ2VE2QL.js";import"./chunk-DCHB2WNF.js";import"./chunk-UQVJ3SMB.js";import"./chunk-4JJLH6KH.js";import"./chunk-77AONZPB.js";export{o as editActions,r as editAlternative,m as unblockActions};

@@ -9,7 +9,7 @@ import (
 // "State versions" in DESIGN.md.
 const (
 	OldestStateVersion = stateversion.Base      // the oldest version that this binary supports
-	StateVersion       = 11 + simulatedVersions // the newest version that this binary supports
+	StateVersion       = 12 + simulatedVersions // the newest version that this binary supports
 )
 
 // requiredVersion returns the first state version that supports the command, including its optional fields. A server exits on an entry that

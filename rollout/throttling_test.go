@@ -99,6 +99,19 @@ func TestThrottling_RolloutHoldsAndCountsOneError(t *testing.T) {
 	}
 }
 
+// Prometheus responds with 499 to a query that it cancels while it shuts down, and a proxy with 408 or 499 after its timeout.
+func TestOutage_CancelledQueryRollsNothingBack(t *testing.T) {
+	for status, want := range map[int]model.Phase{408: model.PhaseCompleted, 499: model.PhaseCompleted, 400: model.PhaseRolledBack} {
+		withController(t, func(w *world) {
+			w.createFlagServingOff("f")
+			w.throttleProvider(10*time.Minute, status, "Server", "prometheus")
+			id := w.startRollout(strings.Replace(throttledPlan(throttledQuery), "consecutiveErrorLimit: 1, ", "", 1))
+			w.advanceTime(25 * time.Minute)
+			require.Equal(t, want, w.rollout(id).Phase, "status %d", status)
+		})
+	}
+}
+
 func TestThrottling_WaitIsBounded(t *testing.T) {
 	withController(t, func(w *world) {
 		w.createFlagServingOff("f")

@@ -18,7 +18,7 @@ type queryClient struct {
 	parameters url.Values
 
 	status            int
-	isDown            bool // the API was unreachable, or responded with a 5xx status
+	isDown            bool // the API was unreachable, or responded with a status of isOutage
 	isPartial         bool // some storage nodes of VictoriaMetrics did not respond
 	isVictoriaMetrics bool
 }
@@ -38,7 +38,15 @@ func (c *queryClient) Do(ctx context.Context, r *http.Request) (*http.Response, 
 		IsPartial bool `json:"isPartial"`
 	}
 	c.status, c.isPartial = response.StatusCode, json.Unmarshal(body, &extra) == nil && extra.IsPartial
-	c.isDown = c.status >= http.StatusInternalServerError
+	c.isDown = isOutage(c.status)
 	c.isVictoriaMetrics = response.Header.Get("X-Server-Hostname") != ""
 	return response, body, nil
+}
+
+// statusClientClosedRequest is the status of a query that Prometheus or its proxy has cancelled, as during a shutdown.
+const statusClientClosedRequest = 499
+
+// isOutage reports whether a status means that the server could not execute a query, whatever the query was.
+func isOutage(status int) bool {
+	return status >= http.StatusInternalServerError || status == http.StatusRequestTimeout || status == statusClientClosedRequest
 }

@@ -76,13 +76,25 @@ func (c *comparison) isWorse() bool { return c.exceeds(c.candidate, c.allowance,
 
 // affectsMostGroups reports whether most groups with requests, and at least the given number, are above the allowance.
 func (c *comparison) affectsMostGroups(atLeast int) bool {
-	affected := 0
+	affected := c.countAffectedGroups()
+	return 2*affected > c.groups.countActive() && affected >= atLeast
+}
+
+func (c *comparison) countAffectedGroups() (affected int) {
 	for _, group := range c.groups {
 		if group.fraction() > c.allowance {
 			affected++
 		}
 	}
-	return 2*affected > c.groups.countActive() && affected >= atLeast
+	return affected
+}
+
+// describeFewUsers returns a sentence, after a full stop, if the bad requests come from few groups although others had requests.
+func (c *comparison) describeFewUsers() string {
+	if c.countAffectedGroups() >= minAffectedGroups || c.affectsMostGroups(1) {
+		return ""
+	}
+	return ". Only a few users were affected, so check whether their requests fail with " + c.Stable + " too"
 }
 
 // String describes both rates, as in "21 % of requests with on failed in shop (63 of 300), against 0.5 % with off (14 of 2700)".
@@ -128,5 +140,5 @@ func (c *comparison) describeLog() string {
 	if c.measure >= slow && firstMuchSlower.rateOf(c.Applications[application].AtWeight.Candidate.sum()).bad == 0 {
 		return ". The requests are those of " + application // SDKs log only slower ones
 	}
-	return c.adviseSearch(application)
+	return c.adviseSearch(application, c.measure.logKind())
 }

@@ -20,6 +20,7 @@ const (
 	fewUsersDiffer
 	doubtful
 	slowerOverall
+	muchHigherMedian
 	fewerRedirects
 	harmless
 )
@@ -47,15 +48,16 @@ var grades = [...]struct {
 	reason   Reason
 	notifies urgency
 }{
-	conclusive:      {(*comparison).isConclusive, rollBack, "", never},
-	confounded:      {(*comparison).isWorseForManyUsers, wait, Unattributed, atOnce},
-	fewUsersFail:    {(*comparison).failsForFewUsers, wait, FewUsers, atOnce},
-	doubledFailures: {(*comparison).hasDoubledWithinMargin, wait, RareFailures, atOnce},
-	fewUsersDiffer:  {(*comparison).isWorseForFewUsers, wait, FewUsers, whenDelayed},
-	doubtful:        {(*comparison).isDoubtful, wait, HighRate, whenDelayed},
-	slowerOverall:   {(*comparison).isSlowerOverall, wait, SlowerRequests, whenDelayed},
-	fewerRedirects:  {(*comparison).hasFewerRedirects, wait, FewerRedirects, whenDelayed},
-	harmless:        {func(*comparison) bool { return true }, pass, "", never},
+	conclusive:       {(*comparison).isConclusive, rollBack, "", never},
+	confounded:       {(*comparison).isWorseForManyUsers, wait, Unattributed, atOnce},
+	fewUsersFail:     {(*comparison).failsForFewUsers, wait, FewUsers, atOnce},
+	doubledFailures:  {(*comparison).hasDoubledWithinMargin, wait, RareFailures, atOnce},
+	fewUsersDiffer:   {(*comparison).isWorseForFewUsers, wait, FewUsers, whenDelayed},
+	doubtful:         {(*comparison).isDoubtful, wait, HighRate, whenDelayed},
+	slowerOverall:    {(*comparison).isSlowerOverall, wait, SlowerRequests, whenDelayed},
+	muchHigherMedian: {(*comparison).hasMuchHigherMedian, wait, SlowerRequests, whenDelayed},
+	fewerRedirects:   {(*comparison).hasFewerRedirects, wait, FewerRedirects, whenDelayed},
+	harmless:         {func(*comparison) bool { return true }, pass, "", never},
 }
 
 func gradeOf(c *comparison) (g grade) {
@@ -105,12 +107,26 @@ func (c *comparison) isDoubtful() bool {
 // keeps the rate above each bound within its allowance. A 95th percentile just below its bound can cross it by chance, so the rate above
 // that bound must also exceed the allowance without the margin.
 func (c *comparison) isSlowerOverall() bool {
-	isPercentile95 := c.measure >= slow && c.measure == c.stableMeasure
-	if !isPercentile95 || !c.hasFullSample() || c.BeforeVersion10 || c.candidate.fraction() <= max(c.margin, c.allowance-c.margin) {
-		return false
-	}
-	median := slow + measure(c.baseline.percentile(50))
-	return c.compare(c.sample, symptom{measure: median, stableMeasure: median}).exceedsForManyUsers(0.5+c.margin, suspiciousG)
+	return c.checksMedian() && c.candidate.fraction() > max(c.margin, c.allowance-c.margin) &&
+		c.areMostSlowerThan(c.baseline.percentile(50))
+}
+
+// hasMuchHigherMedian reports whether most requests take over four times the bound of the stable median. If only the fast pages have
+// become slow, the 95th percentile is unchanged.
+func (c *comparison) hasMuchHigherMedian() bool {
+	bucket := c.baseline.percentile(50) + 2 // each bucket doubles the bound
+	return c.checksMedian() && bucket < Buckets-1 && c.areMostSlowerThan(bucket)
+}
+
+// checksMedian reports whether this is the comparison of the 95th percentiles, which also stands for the medians.
+func (c *comparison) checksMedian() bool {
+	return c.measure >= slow && c.measure == c.stableMeasure && c.hasFullSample() && !c.BeforeVersion10
+}
+
+// areMostSlowerThan reports whether clearly more than half of the candidate's requests exceed the bound of a bucket.
+func (c *comparison) areMostSlowerThan(bucket int) bool {
+	m := slow + measure(bucket)
+	return c.compare(c.sample, symptom{measure: m, stableMeasure: m}).exceedsForManyUsers(0.5+c.margin, suspiciousG)
 }
 
 // hasFewerRedirects reports whether redirects have become significantly rarer, as when a form rejects every submission. It is the test
@@ -151,10 +167,15 @@ func (c *comparison) explainWait() string {
 	case doubledFailures:
 		return "That is within the failureMargin, but more than twice as frequent, as if a rare route were broken"
 	case slowerOverall:
-		return fmt.Sprintf("The median is higher too: %s, against %s",
-			c.counts.Candidate.sum().formatPercentile(50), c.baseline.formatPercentile(50))
+		return "The median is higher too: " + c.describeMedians()
+	case muchHigherMedian:
+		return "The median is much higher: " + c.describeMedians()
 	case fewerRedirects:
 		return "That is far fewer, as if a form rejected its submissions"
 	}
 	return "That is above the allowance of " + formatPercent(c.allowance) + ", and a verdict needs more requests"
+}
+
+func (c *comparison) describeMedians() string {
+	return c.counts.Candidate.sum().formatPercentile(50) + ", against " + c.baseline.formatPercentile(50)
 }

@@ -135,7 +135,7 @@ func newJudge(settings *model.Requests, r Rollout, e Evidence) *judge {
 
 func (j *judge) decide() (model.Verdict, *finding) {
 	if c := j.worst; grades[c.grade].verdict == rollBack {
-		return rollBack, &finding{text: c.String() + c.describeLog(), allow: c.measure.allowedBy(), comparison: c}
+		return rollBack, &finding{text: c.String() + c.describeFewUsers() + c.describeLog(), allow: c.measure.allowedBy(), comparison: c}
 	}
 	if f := j.findWait(); f != nil {
 		return wait, f
@@ -191,6 +191,6 @@ func (j *judge) failures(lastMinute bool) *comparison {
 }
 
 // adviseSearch returns a sentence with the text that SDKs log, after a full stop; see "Log" in sdk/spec/requests.md.
-func (j *judge) adviseSearch(application string) string {
-	return fmt.Sprintf(". Search the log of %s for `unhealthy request for flag %s`", application, j.Flag)
+func (j *judge) adviseSearch(application, kind string) string {
+	return fmt.Sprintf(". Search the log of %s for `unhealthy request for flag %s: kind=%s`", application, j.Flag, kind)
 }

@@ -67,6 +67,17 @@ func TestJudge_GivesVerdictAndReason(t *testing.T) {
 	isDue := func(r *Rollout, _ *Evidence) { r.IsStepDue = true }
 	wide := Tally{Durations: [Buckets]uint64{1: 210, 3: 70, 4: 10, 5: 10}}
 	tripled := lastMinuteOf(Tally{Durations: [Buckets]uint64{2: 21, 4: 7, 5: 1, 6: 1}}, wide)
+	mostlyFast := Tally{Durations: [Buckets]uint64{0: 1400, 3: 600}}
+	slowFastPages := lastMinuteOf(Tally{Durations: [Buckets]uint64{3: 20}}, mostlyFast)
+	oneSlowUser := lastMinuteOf(Tally{Durations: [Buckets]uint64{0: 14, 3: 6}}, mostlyFast)
+	oneSlowUser.AtWeight.Candidate[3].Durations[3] = 2000
+	threeUsers := lastMinuteOf(fast(12, 0), fast(200, 0))
+	failingAndSlow := lastMinuteOf(fast(20, 0), fast(200, 1))
+	for group := range 3 {
+		threeUsers.AtWeight.Candidate[group] = fast(18, 12)
+		failingAndSlow.AtWeight.Candidate[group].Durations[3] = 20
+		failingAndSlow.AtWeight.Candidate[group+3].Failed = 3
+	}
 	rejectingForm := lastMinuteOf(classified(20, Tally{}), classified(2000, Tally{Redirects: 640}))
 	allow := func(difference string) model.Requests { return model.Requests{Allow: &[]string{difference}} }
 	withMailer := func(state State) func(*Rollout, *Evidence) {
@@ -82,7 +93,7 @@ func TestJudge_GivesVerdictAndReason(t *testing.T) {
 		attention bool
 	}{
 		"healthy": {shop: healthy, verdict: pass, detail: "0 % of requests with on failed (0 of 320), against 0.5 % with off (10 of 2000)"},
-		"failing": {shop: lastMinuteOf(fast(20, 4), stable), verdict: rollBack, detail: "20 % of requests with on failed (64 of 320)"},
+		"failing": {shop: lastMinuteOf(fast(20, 4), stable), verdict: rollBack, detail: "(64 of 320), against 0.5 % with off (10 of 2000). Search"},
 		"slow":    {shop: lastMinuteOf(Tally{Durations: [Buckets]uint64{3: 5}}, stable), verdict: rollBack, detail: "took over 50 ms (80 of 80)"},
 		"hanging": {shop: lastMinuteOf(Tally{Hanging: 1}, stable), verdict: rollBack, detail: "had no response after 30 s"},
 		"late":    {shop: lateFailure, verdict: rollBack, detail: "failed in the last minute"},
@@ -106,7 +117,7 @@ func TestJudge_GivesVerdictAndReason(t *testing.T) {
 			edit: func(r *Rollout, e *Evidence) { withMailer(Silent)(r, e); e.MissingServer = "n2" },
 		},
 
-		"4xx":                       {shop: refused, verdict: rollBack, detail: "log of shop for `unhealthy request for flag checkout`"},
+		"4xx":                       {shop: refused, verdict: rollBack, detail: "log of shop for `unhealthy request for flag checkout: kind=4xx`"},
 		"allowed 4xx":               {shop: refused, settings: allow("4xx"), verdict: pass},
 		"4xx of few users":          {shop: fewRefused, verdict: wait, detail: "Only a few users"},
 		"few users delay a step":    {shop: fewRefused, edit: isDue, verdict: wait, detail: "Only a few users", attention: true},
@@ -129,6 +140,14 @@ func TestJudge_GivesVerdictAndReason(t *testing.T) {
 		"tripled durations":       {shop: tripled, edit: isDue, verdict: wait, detail: "50–100 ms, against 25–50 ms", attention: true},
 		"allowed tripling":        {shop: tripled, settings: allow("slow"), verdict: pass},
 		"only a higher median":    {shop: lastMinuteOf(Tally{Durations: [Buckets]uint64{2: 21, 3: 7, 4: 1, 5: 1}}, wide), verdict: pass},
+
+		"much higher median": {
+			shop: slowFastPages, edit: isDue, verdict: wait, detail: "The median is much higher: 100–200 ms, against", attention: true,
+		},
+		"allowed much higher median":     {shop: slowFastPages, settings: allow("slow"), verdict: pass},
+		"much higher median of one user": {shop: oneSlowUser, verdict: pass},
+		"three failing users":            {shop: threeUsers, verdict: rollBack, detail: "Only a few users were affected"},
+		"failures beside slowness":       {shop: failingAndSlow, edit: isDue, verdict: wait, detail: "of requests with on failed", attention: true},
 
 		"slightly slower near two bounds": {
 			shop:    lastMinuteOf(Tally{Durations: [Buckets]uint64{1: 42, 2: 52, 3: 6}}, Tally{Durations: [Buckets]uint64{1: 510, 2: 442, 3: 48}}),

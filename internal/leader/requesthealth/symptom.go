@@ -39,6 +39,14 @@ func (m measure) id() string        { return measureNames[min(m, slow)].id }
 func (m measure) label() string     { return measureNames[min(m, slow)].label + m.bound() }
 func (m measure) predicate() string { return measureNames[min(m, slow)].predicate + m.bound() }
 
+// logKind returns the kind under which SDKs log such a request.
+func (m measure) logKind() string {
+	if m == redirects {
+		return "redirect"
+	}
+	return m.id()
+}
+
 // allowedBy returns the item of the setting "allow" that turns the measure off, or "".
 func (m measure) allowedBy() string { return measureNames[min(m, slow)].allow }
 

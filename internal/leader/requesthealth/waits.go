@@ -1,6 +1,7 @@
 package requesthealth
 
 import (
+	"cmp"
 	"fmt"
 	"maps"
 	"slices"
@@ -75,7 +76,11 @@ func (j *judge) findDifference() *finding {
 	if row.notifies == whenDelayed {
 		row.reason = j.onceStepIsDue(row.reason)
 	}
-	return j.worst.waitFor(row.reason, j.worst.explainWait())
+	c := j.worst
+	if !c.measure.isFailure() { // failures matter more, and accepting the other symptom would not end the wait
+		c = cmp.Or(j.find(func(c *comparison) bool { return c.measure.isFailure() && grades[c.grade].verdict == wait }), c)
+	}
+	return c.waitFor(row.reason, c.explainWait())
 }
 
 // findSignificantRise finds a difference that is reported even before the candidate has enough requests.
@@ -126,7 +131,7 @@ func (j *judge) findOtherFailures() *finding {
 		return &finding{
 			text: fmt.Sprintf("%s of the requests of %s failed outside the comparison %s (%.0f of %.0f). They have no variant, "+
 				"but the release may be the cause%s", formatPercent(failures.fraction()), name, period, failures.bad, failures.all,
-				j.adviseSearch(name)),
+				j.adviseSearch(name, "other")),
 			allow: rolloutrule.AllowOther, reason: j.onceStepIsDue(OtherFailures), row: otherRow, others: failures,
 		}
 	}

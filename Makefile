@@ -305,6 +305,10 @@ sdk-browser: build package-browser ## Lint the browser SDK, and test the packed 
 	tools/package/lint.sh bin/browser/hoistflags-browser.tgz
 	cd sdk/browser && npm run lint && HOIST_BINARY=$(abspath $(BIN)) npm test
 
+.PHONY: page-rollouts
+page-rollouts: build package-browser ## Roll out broken and healthy features of React and Vue pages in Chromium; takes about five minutes
+	cd sdk/browser && HOIST_BINARY=$(abspath $(BIN)) node --test-reporter=spec test/rollouts.test.mjs
+
 # C1 and the serial collector start Maven in about half the time.
 MVN = MAVEN_OPTS="-XX:TieredStopAtLevel=1 -XX:+UseSerialGC $$MAVEN_OPTS" mvn -q -B
 JAVA_JAR = sdk/java/target/hoistflags.jar
@@ -501,8 +505,8 @@ quota: ## Fill servers of 256 MiB to their quota with each shape of content, and
 
 .PHONY: stats-sim
 stats-sim: ## Simulate experiments and rollouts with irregular arrivals; write false alarms, coverage and power into the benchmark pages
-	cd bench && $(GO) run ./tables -doc ../docs/reference/benchmarks.md -only verdicts,requesthealth
-	@sed -n '/begin verdicts/,/end verdicts/p; /begin requesthealth/,/end requesthealth/p' docs/reference/benchmarks.md | grep '^|'
+	cd bench && $(GO) run ./tables -doc ../docs/reference/benchmarks.md -only verdicts,requesthealth,pageerrors
+	@sed -n '/begin verdicts/,/end verdicts/p; /begin requesthealth/,/end requesthealth/p; /begin pageerrors/,/end pageerrors/p' docs/reference/benchmarks.md | grep '^|'
 
 ##@ Release
 

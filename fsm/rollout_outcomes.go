@@ -5,7 +5,20 @@ import (
 
 	"github.com/hoistflags/hoist/evaluator"
 	"github.com/hoistflags/hoist/fsm/model"
+	"github.com/hoistflags/hoist/internal/replay/rolloutrule"
 )
+
+// comparableMetric returns the outcome metric that a plan names. Rollouts store the definition of the built-in one, so changing it needs
+// a gate.
+func (e *Environment) comparableMetric(key string) (*model.OutcomeMetric, bool) {
+	if key != rolloutrule.PageErrorsKey {
+		return e.Metric(key)
+	}
+	return &model.OutcomeMetric{
+		Key: key, Name: "page errors", Kind: model.OutcomeRate, Event: rolloutrule.PageErrorsEvent, Good: model.GoodDown,
+		Window: 120_000, Grace: 30_000, Margin: model.All / 10,
+	}, true
+}
 
 // outcomeMetrics validates and returns the outcome metrics that the plan refers to. The rollout stores copies, as an experiment does.
 func (d rolloutDraft) outcomeMetrics(c StartRollout) (metrics []model.OutcomeMetric, err error) {
@@ -18,7 +31,7 @@ func (d rolloutDraft) outcomeMetrics(c StartRollout) (metrics []model.OutcomeMet
 			continue
 		}
 		key := by.Outcomes.Metric
-		m, ok := d.env.Metric(key)
+		m, ok := d.env.comparableMetric(key)
 		switch {
 		case !ok:
 			reject(at, "metric %q not found; create it before starting the rollout", key)

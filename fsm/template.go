@@ -9,6 +9,7 @@ import (
 
 	"github.com/hoistflags/hoist/evaluator"
 	"github.com/hoistflags/hoist/fsm/model"
+	"github.com/hoistflags/hoist/internal/replay/rolloutrule"
 	"github.com/hoistflags/hoist/internal/replay/stateversion"
 )
 
@@ -37,9 +38,15 @@ var putTemplateDescriptor = commandDescriptor{
 func (PutTemplate) Verb() string { return verbPutTemplate }
 
 func (PutTemplate) descriptor() *commandDescriptor       { return &putTemplateDescriptor }
-func (PutTemplate) minStateVersion() int                 { return stateversion.Templates }
 func (put PutTemplate) scopedTo(s model.Scope) batchable { put.Scope = s; return put }
 func (put PutTemplate) apply(d *draft) error             { return d.templates().put(put) }
+
+func (put PutTemplate) minStateVersion() int {
+	if t := put.Template; t != nil && t.Plan != nil && t.Plan.UsesMetric(rolloutrule.PageErrorsKey) {
+		return stateversion.PageErrors
+	}
+	return stateversion.Templates
+}
 
 func (put PutTemplate) target() model.Target {
 	if put.Template == nil {
@@ -191,7 +198,7 @@ func (d templateDraft) put(c PutTemplate) error {
 		if m.Outcomes == nil {
 			continue
 		}
-		if _, ok := d.env.Metric(m.Outcomes.Metric); !ok {
+		if _, ok := d.env.comparableMetric(m.Outcomes.Metric); !ok {
 			return withDetail(forCommand(c, &model.Error{Kind: model.KindInvalid,
 				Problems: problem("/plan"+at+"/outcomes/metric", "template.metric",
 					textf("metric %q not found; create it with `hoist metric put`", m.Outcomes.Metric))}),

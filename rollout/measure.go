@@ -14,6 +14,7 @@ import (
 
 	"github.com/hoistflags/hoist/fsm/model"
 	"github.com/hoistflags/hoist/internal/format/reasons"
+	"github.com/hoistflags/hoist/internal/leader/pageerrors"
 	"github.com/hoistflags/hoist/internal/leader/querywindow"
 	"github.com/hoistflags/hoist/rollout/internal/condition"
 	"github.com/hoistflags/hoist/rollout/internal/safetext"
@@ -103,6 +104,10 @@ func (s Sources) measureMetric(
 	in := queryScope{argumentReplacer(environment, r, r.Candidate), argumentReplacer(environment, r, r.Stable), r, spec}
 	query := func(m *model.Metric, shortenedTo time.Duration, into *model.MetricMeasured) {
 		s.queryMetric(ctx, in, m, shortenedTo, into)
+	}
+	if pageerrors.Is(spec) {
+		newPageCheck(environment, r, spec, now).measure(out)
+		return
 	}
 	if spec.Outcomes != nil {
 		out.Measurement, out.Reference = measureOutcomes(r, spec, now), outcomesReference(r, spec)

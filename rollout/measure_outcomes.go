@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/hoistflags/hoist/fsm/model"
+	"github.com/hoistflags/hoist/internal/leader/pageerrors"
 	"github.com/hoistflags/hoist/internal/replay/stateversion"
 	"github.com/hoistflags/hoist/rollout/experiment"
 	"github.com/hoistflags/hoist/rollout/internal/condition"
@@ -24,7 +25,7 @@ const maxOutcomesDetail = 600
 // specifies, because they show neither health nor harm.
 func measureOutcomes(r *model.Rollout, spec *model.Metric, now time.Time) model.Measurement {
 	w := experiment.RolloutResultOf(r, spec.Outcomes.Metric)
-	if spec.NoData == model.NoDataPass {
+	if spec.NoData == model.NoDataPass || spec.NoData == "" && pageerrors.Is(spec) { // only pages that report errors have users
 		w = w.ExpectingNoEvents()
 	}
 	out := model.Measurement{Verdict: model.VerdictUndecided, Detail: safetext.Sanitize(w.Words, maxOutcomesDetail)}
@@ -51,7 +52,7 @@ func measureOutcomes(r *model.Rollout, spec *model.Metric, now time.Time) model.
 		out.Verdict = model.VerdictInconclusive
 		return out
 	case !w.Enough && (limited || !w.Alone):
-		if usersOverdue(r, spec, now) {
+		if usersOverdue(r, spec, now) && !pageerrors.Is(spec) {
 			out.Verdict = model.VerdictNoData
 		}
 		return out

@@ -90,7 +90,7 @@ func adviseAllow(at objectKey, r *model.Rollout, spec *model.Metric, result *req
 		supersede = ""
 	}
 	return requesthealth.AdvicePrefix +
-		adviseStart(result, options.StartCommand(r, at.environment)+supersede, "--allow "+strings.Join(allow, ",")+supersede)
+		adviseStart(result.Detail, options.StartCommand(r, at.environment)+supersede, "--allow "+strings.Join(allow, ",")+supersede)
 }
 
 // adviseFullWeight returns the end of the sentence on a config that is only read without a key, or "".
@@ -105,13 +105,13 @@ func adviseFullWeight(at objectKey, r *model.Rollout, result *requesthealth.Resu
 	}
 	const changed = "--steps 100 --supersede"
 	options.Steps = nil
-	return purpose + adviseStart(result, options.StartCommand(r, at.environment)+" "+changed, changed)
+	return purpose + adviseStart(result.Detail, options.StartCommand(r, at.environment)+" "+changed, changed)
 }
 
 // adviseStart advises a command, or only its changed options if the detail cannot hold it, such as with a long value of a config.
-func adviseStart(result *requesthealth.Result, command, options string) string {
+func adviseStart(detail, command, options string) string {
 	const maxIntroduction = 60
-	if safetext.Sanitize(command, max(maxRequestsDetail-maxIntroduction-len(result.Detail), 0)) != command {
+	if safetext.Sanitize(command, max(maxRequestsDetail-maxIntroduction-len(detail), 0)) != command {
 		return "repeat the start with `" + options + "`"
 	}
 	return "run `" + command + "`"

@@ -11,6 +11,7 @@ import (
 
 	"github.com/hoistflags/hoist/fsm"
 	"github.com/hoistflags/hoist/fsm/model"
+	"github.com/hoistflags/hoist/internal/leader/pageerrors"
 	"github.com/hoistflags/hoist/rollout/internal/condition"
 	"github.com/hoistflags/hoist/rollout/internal/proposal"
 )
@@ -29,7 +30,9 @@ func (s *session) measure(q metricKey, r, predecessor *model.Rollout, run *model
 	}
 	if spec.Traffic == nil {
 		out := s.controller.Sources.measureAfter(s.ctx, q.environment, r, predecessor, run, m)
-		if spec.Outcomes != nil {
+		if pageerrors.Is(spec) {
+			s.notifyOfPageWait(q.objectKey, r, spec, &out.Measurement)
+		} else if spec.Outcomes != nil {
 			s.withholdDuringCrashes(q.objectKey, r, spec, s.readRequestHealth(q.objectKey, r), &out.Measurement)
 		}
 		s.warnOfDoubtfulPass(q.objectKey, r, spec, &out.Measurement)

@@ -35,6 +35,7 @@ func sections() []section {
 		{"evaluators", func(string) (string, error) { return evaluators() }},
 		{"verdicts", without("goal", func(string) (string, error) { return simulate("./rollout/internal/sequential", 1000) })},
 		{"requesthealth", func(string) (string, error) { return simulate("./internal/leader/requesthealth", 500) }},
+		{"pageerrors", func(string) (string, error) { return simulate("./rollout", 500) }},
 		{"ofrep", bench("ofrep", "--compare-baseline", "--rounds", "9", "--round", "1s")},
 		{"rate", bench("ofrep", "--compare-baseline", "--rounds", "9", "--round", "1s", "--rate", "2000")},
 		{"bulk", bench("bulk", "--compare-baseline", "--rounds", "9", "--round", "1s")},

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"strings"
 
+	"github.com/hoistflags/hoist/internal/replay/rolloutrule"
 	"github.com/hoistflags/hoist/internal/replay/stateversion"
 )
 
@@ -89,7 +90,7 @@ var metricProviders = []providerDescriptor{
 	{
 		name: "outcomes", minStateVersion: 3,
 		isSet:    func(m *Metric) bool { return m.Outcomes != nil },
-		describe: func(*Metric) MetricProvider { return MetricProvider{OwnVerdict: true} },
+		describe: func(m *Metric) MetricProvider { return m.Outcomes.describe() },
 		validate: (*planChecker).checkOutcomes,
 	},
 	{
@@ -98,6 +99,14 @@ var metricProviders = []providerDescriptor{
 		describe: func(m *Metric) MetricProvider { return m.Requests.describe() },
 		validate: (*planChecker).checkRequests,
 	},
+}
+
+func (o *Outcomes) describe() MetricProvider {
+	p := MetricProvider{OwnVerdict: true}
+	if o.Metric == rolloutrule.PageErrorsKey {
+		p.Since = stateversion.PageErrors
+	}
+	return p
 }
 
 func selectsCohort(template string) bool {

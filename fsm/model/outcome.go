@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"github.com/hoistflags/hoist/evaluator"
+	"github.com/hoistflags/hoist/internal/replay/rolloutrule"
 )
 
 // OutcomeMetric defines what an experiment measures for each user, and which direction is an improvement.
@@ -40,6 +41,9 @@ type OutcomeMetric struct {
 	// For the kinds `mean` and `count`: name of the event by whose count the total is divided, as in revenue per order. By default, the
 	// total is divided by the number of users.
 	Denominator string `json:"denominator,omitempty"`
+
+	// Whose events count: `servers` ignores those of client tokens, which any visitor can send. Default: `any`.
+	From string `json:"from,omitempty"`
 }
 
 // OutcomeKind specifies how one user's outcomes are aggregated.
@@ -98,6 +102,9 @@ func (m *OutcomeMetric) Check() evaluator.Problems {
 	}
 	if m.Margin < 0 || m.Margin >= All {
 		problems = append(problems, ProblemAt("/margin", "metric.margin", "expected at least 0 % and less than 100 %")...)
+	}
+	if m.From != "" && (!m.PerUser() || m.From != rolloutrule.FromAny && m.From != rolloutrule.FromServers) {
+		problems = append(problems, ProblemAt("/from", "metric.from", "expected servers or any, for a metric that counts an event")...)
 	}
 	return append(problems, m.checkSums()...)
 }
@@ -186,7 +193,10 @@ const maxEvidence = 1_000_000_000_000
 
 // Check validates the block in isolation.
 func (b *OutcomeBlock) Check(at string) evaluator.Problems {
-	problems := CheckKey(at+"/metric", b.Metric)
+	var problems evaluator.Problems
+	if b.Metric != rolloutrule.PageErrorsKey {
+		problems = CheckKey(at+"/metric", b.Metric)
+	}
 	if b.Seq == 0 {
 		problems = append(problems, ProblemAt(at+"/seq", "outcomes.seq", "blocks are numbered from 1")...)
 	}

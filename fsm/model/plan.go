@@ -346,7 +346,7 @@ type BurnRate struct {
 
 // Outcomes compares an experiment metric between the users of the candidate and those of the stable variant.
 type Outcomes struct {
-	// Key of a metric that was defined in the environment with `hoist metric put`.
+	// Key of a metric that was defined in the environment with `hoist metric put`, or the built-in `hoist:page-errors`.
 	Metric string `json:"metric"`
 }
 

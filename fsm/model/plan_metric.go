@@ -4,6 +4,8 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+
+	"github.com/hoistflags/hoist/internal/replay/rolloutrule"
 )
 
 // checkMetrics checks the metrics of one analysis.
@@ -105,7 +107,13 @@ func (c *planChecker) checkBurnRate(at string, m *Metric) {
 
 // checkOutcomes checks that both variants have randomly assigned users, and rejects settings that do not apply to an outcomes metric.
 func (c *planChecker) checkOutcomes(at string, m *Metric) {
-	c.checkKey(at+"/outcomes/metric", m.Outcomes.Metric)
+	if m.Outcomes.Metric != rolloutrule.PageErrorsKey {
+		c.checkKey(at+"/outcomes/metric", m.Outcomes.Metric)
+		if c.plan.UsesMetric(rolloutrule.PageErrorsKey) {
+			c.add(at+"/outcomes/metric", "plan.outcomes",
+				"a plan with hoist:page-errors counts only the users of pages that report errors, so it cannot compare other events; remove one")
+		}
+	}
 	compares := slices.ContainsFunc(c.plan.ExpandedSteps(), func(s Step) bool {
 		return s.SetWeight != nil && *s.SetWeight > 0 && *s.SetWeight < All
 	})

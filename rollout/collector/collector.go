@@ -127,7 +127,7 @@ type exposure struct {
 // Exposed queues an exposure for an evaluation by this server. It never blocks.
 func (c *Collector) Exposed(scope model.Scope, flag string, r *evaluator.Result, context *evaluator.Context) {
 	s, age := c.running.Load().findByLabel(scope, r.Label)
-	if s == nil || s.flag != flag || !s.isExposing {
+	if s == nil || s.flag != flag || !s.isExposing || s.countsOnlyPages() {
 		return
 	}
 	arm := s.arm(r.Variant)

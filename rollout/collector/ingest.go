@@ -12,6 +12,7 @@ import (
 
 	"github.com/hoistflags/hoist/fsm"
 	"github.com/hoistflags/hoist/fsm/model"
+	"github.com/hoistflags/hoist/internal/replay/rolloutrule"
 	"github.com/hoistflags/hoist/rollout/outcomes"
 )
 
@@ -20,6 +21,8 @@ type Events struct {
 	SentAt    time.Time // the client's clock at sending, used to correct the event times; zero: no correction
 	Exposures []Exposure
 	Outcomes  []Outcome
+
+	FromClient bool // the batch was sent with a client token, which is public
 }
 
 // Exposure records that a user was served a variant.
@@ -104,7 +107,7 @@ func (c *Collector) Ingest(scope model.Scope, events Events) ([]Finding, error) 
 		c.count(Overloaded, len(events.Exposures)+len(events.Outcomes))
 		return nil, ErrBusy
 	}
-	t := ingestion{c: c, scope: scope, now: c.cfg.Now(), running: c.currentSubjects()}
+	t := ingestion{c: c, scope: scope, now: c.cfg.Now(), running: c.currentSubjects(), fromClient: events.FromClient}
 	if !events.SentAt.IsZero() {
 		t.correction, t.deduplicated = t.now.Sub(events.SentAt), true
 	}
@@ -145,6 +148,7 @@ type ingestion struct {
 	exported   Events
 
 	deduplicated bool // the batch has a send time, as every batch of an SDK has
+	fromClient   bool
 }
 
 // addFinding adds events to a result. Only the first detail of each result is kept.
@@ -164,6 +168,9 @@ func (in *ingestion) addFinding(r Result, events int, detail string, args ...any
 // addExposure validates an exposure, finds its subject and adds it to the batch.
 func (in *ingestion) addExposure(e *Exposure) {
 	s, age := in.running.findByLabel(in.scope, e.Label)
+	if s != nil && s.countsOnlyPages() && e.Attributes[rolloutrule.PageErrorsAttribute] != "true" {
+		s = nil
+	}
 	at, rejected := in.correctTime(e.At)
 	if rejected != "" {
 		if s != nil {
@@ -255,7 +262,7 @@ func (in *ingestion) addOutcome(o *Outcome) {
 	found := false
 	for _, s := range in.running.byScope[in.scope] {
 		for i := range s.metrics {
-			if m := &s.metrics[i].Metric; m.CountsEvent(o.Event) {
+			if m := &s.metrics[i].Metric; in.counts(m, o) {
 				found = true
 				in.addOutcomeForMetric(s, i, m, o, at)
 			}
@@ -330,9 +337,9 @@ func (in *ingestion) appendOutcome(s *subject, sent *Outcome, o outcomes.Outcome
 // classifyUnusedOutcome adds the finding for an outcome that no subject counts.
 func (in *ingestion) classifyUnusedOutcome(o *Outcome, at time.Time) {
 	if env, ok := in.c.cfg.Store.State().Environment(in.scope.Tenant, in.scope.Environment); ok {
-		known := false
+		known := o.Event == rolloutrule.PageErrorsEvent
 		for _, m := range env.Metrics() {
-			if m.CountsEvent(o.Event) {
+			if in.counts(m, o) {
 				if known = true; in.now.Sub(at) <= timing(m).OpenFor() {
 					in.accept(m, o)
 				}

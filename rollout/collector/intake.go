@@ -152,7 +152,7 @@ func (in *ingestion) rejectFor(s *subject, metric int, r Result) {
 func (in *ingestion) rejectOutcome(o *Outcome, r Result) {
 	for _, s := range in.running.byScope[in.scope] {
 		for i := range s.metrics {
-			if s.metrics[i].Metric.CountsEvent(o.Event) {
+			if in.counts(&s.metrics[i].Metric, o) {
 				in.rejectFor(s, i, r)
 			}
 		}
@@ -177,6 +177,9 @@ func (in *ingestion) storeIntake() {
 		key.subject.intake.outcomes[key.metric].BelowThreshold += n
 	}
 	for _, s := range in.running.byScope[in.scope] {
+		if !in.concerns(s) {
+			continue
+		}
 		for name, n := range b.unknown {
 			s.intake.rejected[UnknownEvent] += n
 			if len(s.intake.unknown) < maxUnknownEvents {

@@ -8,6 +8,7 @@ import (
 
 	"github.com/hoistflags/hoist/fsm/model"
 	"github.com/hoistflags/hoist/internal/format/reasons"
+	"github.com/hoistflags/hoist/internal/replay/message"
 	"github.com/hoistflags/hoist/internal/replay/stateversion"
 	"github.com/hoistflags/hoist/rollout/internal/sequential"
 )
@@ -136,8 +137,12 @@ func (rr *RolloutResult) compare(r *model.Rollout, metric int, stable, candidate
 	if rr.Alone || m.Metric.Margin == 0 || test.MarginLatched(m.Evidence[0].Safe) || tested && result.WithinMargin() {
 		rr.Verdict = Harmless
 	}
+	missing := ""
+	if rr.Verdict == Undecided && r.Weight > 0 {
+		missing = describeMissingUsers(test, sequential.Stratum{Control: stable, Treatment: candidate}, r.Weight)
+	}
 	if rr.Alone || !rr.Enough {
-		rr.Words = rr.withoutComparison(&m.Metric, stable, candidate)
+		rr.Words = rr.withoutComparison(&m.Metric, stable, candidate) + missing
 		return
 	}
 	rr.Words = ratioText(result.Ratio(), test.Confidence())
@@ -146,8 +151,17 @@ func (rr *RolloutResult) compare(r *model.Rollout, metric int, stable, candidate
 			percent(rr.Candidate), percent(rr.Stable), confidenceText(test.Confidence()))
 	}
 	if rr.Verdict == Undecided {
-		rr.Words += "; not decided yet"
+		rr.Words += "; not decided yet" + missing
 	}
+}
+
+// describeMissingUsers returns a suffix with the users that a metric has at a weight, and those that its margin needs.
+func describeMissingUsers(test sequential.Test, totals sequential.Stratum, weight model.Percent) string {
+	counted := message.Counted(totals.Control.People+totals.Treatment.People, "user")
+	if missing, ok := test.MissingUsers(totals, weight); ok {
+		return fmt.Sprintf("; %s%s, and needs about %d more", reasons.MarginUsers, counted, missing)
+	}
+	return "; " + reasons.MarginUsers + counted + ", whose difference is too large for a pass"
 }
 
 // applyGaps withdraws the verdict of a metric that is not ready. Missing events are reported only once there are enough users.

@@ -32,7 +32,8 @@ func bulkReadOf(r *http.Request) usage.BulkRead {
 // serveUsage counts each reported read as one evaluation. Client tokens are public, so a report can count only what an evaluation could.
 func (hd *Handler) serveUsage(w http.ResponseWriter, r *http.Request, v caller) {
 	var report struct {
-		Reads []struct{ Flag, Variant string }
+		Reads  []struct{ Flag, Variant string }
+		Errors bool // the page reports its uncaught errors
 	}
 	body, err := limit.ReadInto(nil, r.Body, MaxBulkBody)
 	if err != nil || json.Unmarshal(body, &report) != nil || len(report.Reads) == 0 || len(report.Reads) > maxReportedReads {
@@ -58,6 +59,9 @@ func (hd *Handler) serveUsage(w http.ResponseWriter, r *http.Request, v caller) 
 			}
 			p.Use.Named(flag)
 			p.Usage.Evaluated(application, flag, read.Variant, nil)
+			if report.Errors {
+				p.Usage.ReportsErrors(application, flag.Key())
+			}
 		}
 	}
 	p.Usage.Reported(application)

@@ -109,7 +109,7 @@ func decodePercent(field string, percent float64) (model.Percent, error) {
 // EncodeMetric turns a metric into a message.
 func EncodeMetric(x model.OutcomeMetric) *hoistv1.Metric {
 	m := &hoistv1.Metric{Key: x.Key, Name: x.Name, Kind: string(x.Kind), Event: x.Event, Good: string(x.Good), Window: x.Window.String(),
-		Threshold: x.Threshold, Margin: float64(x.Margin) / 1000, Cap: x.Cap, Denominator: x.Denominator}
+		Threshold: x.Threshold, Margin: float64(x.Margin) / 1000, Cap: x.Cap, Denominator: x.Denominator, From: x.From}
 	if x.Grace != 0 {
 		m.Grace = x.Grace.String()
 	}
@@ -135,6 +135,7 @@ func DecodeMetric(m *hoistv1.Metric) (*model.OutcomeMetric, error) {
 		Threshold:   m.GetThreshold(),
 		Cap:         m.GetCap(),
 		Denominator: m.GetDenominator(),
+		From:        m.GetFrom(),
 	}
 	if math.IsNaN(x.Cap) || math.IsInf(x.Cap, 0) {
 		return nil, evaluator.Problems{{Field: "/cap", Code: "metric.cap", Message: "invalid cap: expected a finite number"}}

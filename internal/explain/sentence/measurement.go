@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"github.com/hoistflags/hoist/fsm/model"
+	"github.com/hoistflags/hoist/internal/leader/pageerrors"
 )
 
 var (
@@ -144,7 +145,7 @@ func Failure(m *model.Metric, x *model.Measurement) string {
 		compared += ", against " + stable + " for the stable variant"
 	}
 	switch l, limited := limitOf(m); {
-	case m.Requests != nil:
+	case m.Requests != nil, pageerrors.Is(m) && !limited:
 		return x.Detail + "."
 	case limited && l.failsAbove && value > l.at:
 		return m.Name + " was " + shown + ", above its limit of " + formatNumber(l.at, m, limitDigits) + "."

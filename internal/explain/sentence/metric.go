@@ -8,6 +8,7 @@ import (
 
 	"github.com/hoistflags/hoist/fsm/model"
 	"github.com/hoistflags/hoist/internal/format/reasons"
+	"github.com/hoistflags/hoist/internal/leader/pageerrors"
 )
 
 // metric is a deciding metric with its state. Dry-run metrics are never described.
@@ -141,18 +142,34 @@ func (ms metrics) describeWait() (longest string) {
 	return longest
 }
 
+// describeMissingUsers describes the first outcome metric that waits for users to prove its margin. It returns "" if there is none.
+func (ms metrics) describeMissingUsers() string {
+	for _, m := range ms {
+		if users := reasons.Of(m.Newest()).MarginUsers; users != "" && m.verdict() == model.VerdictUndecided {
+			return m.Name + " has " + users + "."
+		}
+	}
+	return ""
+}
+
 // describesItself reports whether the detail of the newest measurement is a sentence for the status, without its final full stop.
 func (m metric) describesItself() bool {
 	if m.spec.Requests != nil { // a pass needs no words beside its table
 		return m.newest().Detail != "" && (m.Table == "" || m.verdict() != model.VerdictSuccessful)
 	}
+	if pageerrors.Is(m.spec) {
+		return m.verdict() == model.VerdictUndecided && m.newest().Detail != ""
+	}
 	return m.spec.Outcomes != nil && reasons.Of(m.Newest()).Crashes
 }
 
-// describeRequests returns the comparison of the variants' requests, or what it waits for. It returns "" if there is none.
-func (ms metrics) describeRequests() string {
-	if own := slices.DeleteFunc(slices.Clone(ms), func(m metric) bool { return !m.describesItself() }); len(own) > 0 {
-		return own.worst().newest().Detail + "."
+// describeRequests returns the comparisons of the variants' requests and pages, or what they wait for. It returns "" if there is none.
+func (ms metrics) describeRequests() (text string) {
+	for _, ofPages := range []bool{false, true} {
+		own := slices.DeleteFunc(slices.Clone(ms), func(m metric) bool { return !m.describesItself() || pageerrors.Is(m.spec) != ofPages })
+		if len(own) > 0 {
+			text = join(text, own.worst().newest().Detail+".")
+		}
 	}
-	return ""
+	return text
 }

@@ -43,7 +43,7 @@ func Rollout(r *model.Rollout, h Hindrances) string {
 			text = join(text, describePause(w.Reason, list))
 		}
 	}
-	return cmp.Or(text, join(list.describeRequests(), list.describeWait(), describeProgress(r, h, list)))
+	return cmp.Or(text, join(list.describeRequests(), list.describeWait(), list.describeMissingUsers(), describeProgress(r, h, list)))
 }
 
 // EndEvent returns the event that ended a rollout, or nil for a live rollout.
@@ -155,7 +155,7 @@ func describePause(reason model.Reason, list metrics) string {
 		}
 		return join("There was no data for "+silent+" for too long. Check the "+source+", then resume.", explanations)
 	case model.ReasonDeadline:
-		return join(missedDeadline, list.describeRequests())
+		return join(missedDeadline, list.describeRequests(), list.describeMissingUsers())
 	case model.ReasonStableUnhealthy:
 		name := "A metric"
 		if len(list) > 0 {

@@ -26,6 +26,7 @@ const (
 const (
 	SourceError    = "the source reports an error"
 	UsersNeeded    = "were counted since the weight changed; a verdict needs"
+	MarginUsers    = "the test of the margin has " // a semicolon ends the numbers of users
 	EarlierStable  = "compared with the last stable result from below 100%"
 	PathIgnored    = "the response is not JSON, so jsonPath was ignored"
 	HTMLEvaluated  = "the response is an HTML page, which may be a sign-in or maintenance page; add a successCondition"
@@ -47,6 +48,7 @@ type Reasons struct {
 	Crashes       bool // processes of an application have crashed, or may have
 
 	ImposedWait string // the end and the subject of a wait that hoist imposes, or ""
+	MarginUsers string // the users that an outcomes metric has and needs for its margin, as in "90 users, and needs about 40 more", or ""
 }
 
 // SourceUnavailable reports whether the source was down or throttling.
@@ -74,6 +76,9 @@ func Of(m *model.Measurement) Reasons {
 	}
 	if rest, ok := strings.CutPrefix(m.Detail, WaitingUntil); ok {
 		r.ImposedWait, _, _ = strings.Cut(rest, ";")
+	}
+	if _, rest, ok := strings.Cut(m.Detail, MarginUsers); ok {
+		r.MarginUsers, _, _ = strings.Cut(rest, ";")
 	}
 	return r
 }

@@ -7,6 +7,7 @@ import (
 
 	"github.com/hoistflags/hoist/evaluator"
 	"github.com/hoistflags/hoist/fsm/model"
+	"github.com/hoistflags/hoist/internal/replay/rolloutrule"
 )
 
 // enumerations lists the permitted values of string fields, by "package.Type.Field".
@@ -29,6 +30,7 @@ var enumerations = map[string][]any{
 
 	"model.OutcomeMetric.Kind": Enum(model.OutcomeRate, model.OutcomeMean, model.OutcomeTally, model.OutcomeQuantile),
 	"model.OutcomeMetric.Good": Enum(model.GoodUp, model.GoodDown),
+	"model.OutcomeMetric.From": Enum(rolloutrule.FromServers, rolloutrule.FromAny),
 }
 
 // durationPattern matches durations such as 90s, 1h30m and 2w.

@@ -10,9 +10,13 @@ import (
 	"github.com/hoistflags/hoist/evaluator"
 	"github.com/hoistflags/hoist/fsm/model"
 	"github.com/hoistflags/hoist/internal/format/shellword"
+	"github.com/hoistflags/hoist/internal/replay/rolloutrule"
 )
 
-const defaultHold = model.Duration(5 * time.Minute / time.Millisecond)
+const (
+	defaultHold        = model.Duration(5 * time.Minute / time.Millisecond)
+	pageErrorsInterval = model.Duration(10 * time.Second / time.Millisecond)
+)
 
 var defaultSteps = []model.Percent{model.All / 10, model.All / 4, model.All / 2, model.All}
 
@@ -21,8 +25,22 @@ type Options struct {
 	Steps      []model.Percent
 	Hold       model.Duration
 	NoAnalysis bool
-	Allow      []string
+	Allow      []string // the differences in requests, and PageErrors, which the plan does not store
+	Checks     Checks
 }
+
+// PageErrors is the name of the plan's metric of page errors, and the item of "allow" that omits it.
+const PageErrors = "page-errors"
+
+// Checks selects the metrics of a plan with analysis.
+type Checks int
+
+// The selections.
+const (
+	OnlyRequests Checks = iota
+	OnlyPages
+	RequestsAndPages
+)
 
 // Template returns the plan as a template without a key. It does not validate the options.
 func (o Options) Template() *model.PlanTemplate {
@@ -34,14 +52,26 @@ func (o Options) Template() *model.PlanTemplate {
 		p.Steps = append(p.Steps, model.Step{SetWeight: &weight}, model.Step{Hold: &model.Hold{For: cmp.Or(o.Hold, defaultHold)}})
 	}
 	if !o.NoAnalysis {
-		requests := &model.Requests{}
-		if len(o.Allow) > 0 { // in a fixed order, so that a repeated start has the same plan
-			requests.Allow = new(slices.Compact(slices.Sorted(slices.Values(o.Allow))))
-		}
-		p.Analysis.Background = &model.Background{Metrics: []model.Metric{{Name: "requests", Requests: requests}}}
+		p.Analysis.Background = &model.Background{Metrics: o.metrics()}
 		p.ProgressDeadline, p.OnDeadline = model.Duration(time.Hour.Milliseconds()), model.OnPause
 	}
 	return &model.PlanTemplate{Plan: p}
+}
+
+func (o Options) metrics() (metrics []model.Metric) {
+	if o.Checks != OnlyPages {
+		requests := &model.Requests{}
+		allow := slices.Compact(slices.Sorted(slices.Values(o.Allow))) // in a fixed order, so that a repeated start has the same plan
+		if allow = slices.DeleteFunc(allow, func(name string) bool { return name == PageErrors }); len(allow) > 0 {
+			requests.Allow = &allow
+		}
+		metrics = append(metrics, model.Metric{Name: "requests", Requests: requests})
+	}
+	if o.Checks != OnlyRequests {
+		metrics = append(metrics,
+			model.Metric{Name: PageErrors, Interval: pageErrorsInterval, Outcomes: &model.Outcomes{Metric: rolloutrule.PageErrorsKey}})
+	}
+	return metrics
 }
 
 // OptionsOf returns the options that yield the plan of a rollout, and false if it does not have the built-in plan.
@@ -55,9 +85,15 @@ func OptionsOf(r *model.Rollout) (o Options, ok bool) {
 			o.Hold = step.Hold.For
 		}
 	}
+	if p.UsesMetric(rolloutrule.PageErrorsKey) {
+		o.Checks = OnlyPages
+	}
 	for _, m := range p.Metrics() {
 		if m.Requests != nil {
 			o.Allow = slices.Clone(m.Requests.Allowed())
+			if o.Checks == OnlyPages {
+				o.Checks = RequestsAndPages
+			}
 		}
 	}
 	t := o.Template()

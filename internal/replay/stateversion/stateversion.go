@@ -188,3 +188,9 @@ const (
 	ApplicationActors = 11 // an application's token that revokes itself is recorded without its owner
 	ZeroFailureMargin = 11 // the failureMargin of a requests metric can be 0
 )
+
+// State version 12.
+const (
+	PageErrors   = 12 // the built-in outcome metric "hoist:page-errors"
+	EventOrigins = 12 // an outcome metric can count only the events of servers
+)

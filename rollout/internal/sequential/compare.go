@@ -116,14 +116,10 @@ func (r Result) BeyondMargin() bool { return r.test.margin > 0 && math.IsInf(r.m
 
 // marginLogE returns the log e-value against "worse by the margin". It is -Inf without a margin, or if the estimate is beyond it.
 func (r Result) marginLogE() float64 {
-	margin := r.test.margin
-	if margin == 0 {
+	if r.test.margin == 0 {
 		return math.Inf(-1)
 	}
-	if !r.test.goodDown {
-		margin = -margin
-	}
-	s := r.model.testMargin(margin)
+	s := r.model.testMargin(r.test.signedMargin())
 	if s.above == r.test.goodDown {
 		return math.Inf(-1)
 	}

@@ -12,6 +12,8 @@ export interface Options {
   units?: readonly string[];
   /** The context attributes that exposures carry, for covariates and breakdowns. */
   exposureAttributes?: readonly string[];
+  /** Whether to report that a page had an uncaught error after it read a flag, so that a rollout can roll back. The default is false. */
+  reportErrors?: boolean;
   /** Whether unsent events are kept in `localStorage`. The default is true. */
   persistEvents?: boolean;
   /** The default is `console`. */

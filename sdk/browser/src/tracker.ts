@@ -14,11 +14,17 @@ export class Tracker {
   readonly #config: Config;
   readonly #units: string[];
   readonly #reported = new RecentKeys(REPEAT_EXPOSURE_MS);
+  /** The contexts of the users who were exposed since the last error, by their IDs. */
+  readonly #exposed = new Map<string, EvaluationContext>();
 
   constructor(config: Config, signal: AbortSignal) {
     this.#config = config;
     this.#units = ["targetingKey", ...(config.units ?? [])];
     this.sender = new Sender(config, signal);
+    if (!config.reportErrors) return;
+    // Without capture, which would add images that fail to load.
+    addEventListener("error", (event) => this.#reportError(event.error, event.message), { signal });
+    addEventListener("unhandledrejection", (event) => this.#reportError(event.reason), { signal });
   }
 
   /**
@@ -35,7 +41,11 @@ export class Tracker {
     const units = pickScalars(context, this.#units);
     if (encode(units) !== ids) return;
     // Servers of earlier releases reject the field, so it is omitted unless it is configured.
-    const attributes = this.#config.exposureAttributes && pickScalars(context, this.#config.exposureAttributes);
+    let attributes = this.#config.exposureAttributes && pickScalars(context, this.#config.exposureAttributes);
+    if (this.#config.reportErrors) {
+      attributes = { ...attributes, "hoist.errors": true };
+      this.#exposed.set(ids, context);
+    }
     if (this.sender.add({ flag, variant, label, units, attributes, at: new Date() })) this.#reported.add(key);
   }
 
@@ -44,6 +54,13 @@ export class Tracker {
       return this.#config.warn(`invalid outcome "${event}": expected an event name, and a finite number as value`);
     }
     this.sender.add({ event, units: pickScalars(context, this.#units), value, at: new Date(), id: createId() });
+  }
+
+  /** Reports only that there was an error. Healthy features cancel requests, and resize elements in a ResizeObserver. */
+  #reportError(error: unknown, message?: string): void {
+    if ((error as Error | null)?.name === "AbortError" || message?.startsWith("ResizeObserver loop")) return;
+    for (const context of this.#exposed.values()) this.track("hoist.error", context);
+    this.#exposed.clear();
   }
 }
 

@@ -26,7 +26,8 @@ export function createUsageReporter(config: Config, signal: AbortSignal): (flag:
     timer = undefined;
     for (const all = [...pending]; all.length > 0;) {
       const batch = all.splice(0, BATCH_SIZE);
-      post(config, "/ofrep/v1/usage", { body: `{"reads":[${batch.join()}]}`, keepalive: true }).catch((error: Error) => {
+      const body = `{"reads":[${batch.join()}]${config.reportErrors ? ',"errors":true' : ""}}`;
+      post(config, "/ofrep/v1/usage", { body, keepalive: true }).catch((error: Error) => {
         config.warn(`usage was not sent yet: ${error.message}`);
         for (const read of batch) add(read, RETRY_MS);
       });

@@ -6,9 +6,8 @@ import { join } from "node:path";
 import { after, before, describe, test } from "node:test";
 import { setTimeout as sleep } from "node:timers/promises";
 import { gzipSync } from "node:zlib";
-import { chromium } from "playwright-core";
 import { bundle, install, project, repository, run } from "./install.mjs";
-import { listen, startHoist, startLink, startProxy, until } from "./servers.mjs";
+import { launchBrowser, listen, startHoist, startLink, startProxy, until } from "./servers.mjs";
 
 const scripts = {};
 let browser, site, origin, hoist, edge, token, render;
@@ -49,13 +48,6 @@ async function buildPages() {
     scripts[file] = await bundle(file);
   writeFileSync(join(project, "render.mjs"), await bundle("render.jsx", { platform: "node", packages: "external" }));
   ({ render } = await import(join(project, "render.mjs")));
-}
-
-async function launchBrowser() {
-  const args = ["--host-resolver-rules=MAP shop.test 127.0.0.1", "--no-proxy-server", "--disable-background-networking", "--disable-gpu"];
-  // The headless shell needs half the CPU time.
-  const find = () => run("which", ["chromium-headless-shell"]).catch(() => run("which", ["chromium"]));
-  browser = await chromium.launch({ executablePath: process.env.CHROMIUM ?? (await find()), args });
 }
 
 /** Returns the server's bulk response for a context. */
@@ -130,7 +122,7 @@ const skipUntil = (page, condition) => until(async () => (await condition()) || 
 
 describe("browser SDK", { concurrency: 3 }, () => {
   before(async () => {
-    const results = await Promise.allSettled([startServers(), buildPages(), launchBrowser()]);
+    const results = await Promise.allSettled([startServers(), buildPages(), launchBrowser().then((value) => (browser = value))]);
     for (const { reason } of results) assert.ifError(reason);
   });
   after(async () => {
@@ -180,11 +172,11 @@ describe("browser SDK", { concurrency: 3 }, () => {
     await flip(tabs.filter((_, i) => i !== closed));
   });
 
-  test("package: is at most 6.4 kB gzipped, loads with require, and types the example", async (t) => {
+  test("package: is at most 6.7 kB gzipped, loads with require, and types the example", async (t) => {
     writeFileSync(join(project, "all.js"), 'export * from "hoistflags-browser";');
     const size = gzipSync(await bundle("all.js", { minify: true, target: "es2022", external: ["@openfeature/web-sdk"] })).length;
     t.diagnostic(`${size} bytes`);
-    assert.ok(size <= 6400, `${size} bytes`);
+    assert.ok(size <= 6700, `${size} bytes`);
     // The process must end by itself: on a server the provider starts no request or timer.
     const script = `const { OpenFeature } = require("@openfeature/web-sdk"), { HoistProvider } = require("hoistflags-browser");
       OpenFeature.setProvider(new HoistProvider({ addr: "/", token: "t", bootstrap: { flags: [{ key: "a", value: 1 }] } }));
@@ -193,6 +185,53 @@ describe("browser SDK", { concurrency: 3 }, () => {
     assert.equal(await run(process.execPath, ["-p", 'typeof require("hoistflags-browser/react").Flags']), "function");
     const options = "--noEmit --checkJs --strict false --skipLibCheck --module preserve --jsx preserve example.jsx";
     await run(join(repository, "sdk/browser/node_modules/.bin/tsc"), options.split(" "));
+  });
+
+  test("errors: the first after an exposure is reported without its text, and only with the option", async (t) => {
+    const { proxy, profile, openTab } = await setUp(t);
+    profile.removeAllListeners("weberror");
+    const fail = (page, name) =>
+      page.evaluate(
+        (name) =>
+          new Promise((resolve) => {
+            window.addEventListener("unhandledrejection", () => resolve(), { once: true });
+            // Chromium dispatches no event for code that the test has injected.
+            document.body.appendChild(document.createElement("script")).text = `Promise.reject(new DOMException("secret", "${name}"))`;
+          }),
+        name,
+      );
+    for (const [targetingKey, options, errors] of [
+      ["silent", {}, ["DataError"]],
+      ["aborted", { reportErrors: true }, ["AbortError"]],
+      ["broken", { reportErrors: true }, ["DataError", "DataError"]],
+    ]) {
+      const page = await openTab({ targetingKey }, { ...options, persistEvents: false });
+      await fail(page, "DataError");
+      await page.evaluate(() => flags.getStringValue("button", ""));
+      for (const name of errors) await fail(page, name);
+      await page.evaluate(() => OpenFeature.close());
+    }
+    assert.deepEqual(
+      proxy.outcomes().map(({ event, units }) => [event, units.targetingKey]),
+      [["hoist.error", "broken"]],
+    );
+    assert.deepEqual(
+      proxy.exposures().map(({ attributes }) => attributes?.["hoist.errors"]),
+      [undefined, true, true],
+    );
+    await until(() => proxy.requests.usage.length === 3);
+    assert.equal(proxy.requests.usage.filter(({ body }) => body.errors).length, 2);
+    assert.doesNotMatch(JSON.stringify(proxy.requests), /secret|shop\.test/);
+  });
+
+  test("guide: an exception of flagged code in the first example reaches the page", async (t) => {
+    const { profile, open } = await setUp(t);
+    const errors = [];
+    profile.removeAllListeners("weberror");
+    profile.on("weberror", (error) => errors.push(error.error().message));
+    scripts["throws.js"] = scripts["first.js"].replace('"new checkout"', "missingFeature()");
+    await open("throws.js");
+    await until(() => errors.includes("missingFeature is not defined"));
   });
 
   test("options: unusable ones throw, and never show the token", async () => {

@@ -11,7 +11,7 @@ export const repository = fileURLToPath(new URL("../../../", import.meta.url));
 export const project = mkdtempSync(join(tmpdir(), "hoist-browser-"));
 export const run = async (program, args, options) => (await promisify(execFile)(program, args, { cwd: project, ...options })).stdout.trim();
 
-const read = (path) => readFileSync(join(repository, path), "utf8");
+export const read = (path) => readFileSync(join(repository, path), "utf8");
 
 /** Returns a bundle of a file in the project. */
 export async function bundle(file, options) {
@@ -19,11 +19,11 @@ export async function bundle(file, options) {
   return (await build({ ...common, entryPoints: [file], ...options })).outputFiles[0].text;
 }
 
-/** Fills the project with the SDK, the example, the manual's snippets and the test pages. */
-export async function install() {
+/** Fills the project with the SDK, the example, the manual's snippets, the test pages, and further development dependencies. */
+export async function install(...further) {
   const { devDependencies } = JSON.parse(read("sdk/browser/package.json"));
   const packed = join(repository, "bin/browser/hoistflags-browser.tgz");
-  const names = ["@openfeature/core", "@openfeature/web-sdk", "@openfeature/react-sdk", "react", "react-dom"];
+  const names = ["@openfeature/core", "@openfeature/web-sdk", "@openfeature/react-sdk", "react", "react-dom", ...further];
   const packages = [packed, ...names.map((name) => `${name}@${devDependencies[name]}`)];
   await run("npm", ["install", "--prefix", project, "--no-audit", "--no-fund", "--prefer-offline", ...packages]);
 

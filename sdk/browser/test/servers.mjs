@@ -1,4 +1,4 @@
-// A real hoist, an edge, and a proxy that records requests and injects faults.
+// A real hoist, an edge, Chromium, and a proxy that records requests and injects faults.
 import { spawn } from "node:child_process";
 import { once } from "node:events";
 import { mkdtempSync, readFileSync, writeFileSync } from "node:fs";
@@ -8,6 +8,7 @@ import { join } from "node:path";
 import { createInterface } from "node:readline";
 import { text } from "node:stream/consumers";
 import { setTimeout } from "node:timers/promises";
+import { chromium } from "playwright-core";
 import { project, repository, run } from "./install.mjs";
 
 const binary = process.env.HOIST_BINARY ?? join(repository, "bin/hoist");
@@ -25,6 +26,13 @@ export async function listen(handler) {
   const server = createServer(handler).listen(0, "127.0.0.1");
   await once(server, "listening");
   return { port: server.address().port, stop: () => server.close().closeAllConnections() };
+}
+
+export async function launchBrowser() {
+  const args = ["--host-resolver-rules=MAP *.test 127.0.0.1", "--no-proxy-server", "--disable-background-networking", "--disable-gpu"];
+  // The headless shell needs half the CPU time.
+  const find = () => run("which", ["chromium-headless-shell"]).catch(() => run("which", ["chromium"]));
+  return chromium.launch({ executablePath: process.env.CHROMIUM ?? (await find()), args });
 }
 
 async function startProcess(args, env) {

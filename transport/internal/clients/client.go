@@ -35,6 +35,8 @@ type Client struct {
 	Heard       time.Duration // time since it was last heard from
 
 	CountsRequests bool
+	// HidesEventOrigins is set for an edge of an earlier release, which forwards the events of client tokens as its own.
+	HidesEventOrigins bool
 
 	State  string
 	Reason string        // why State is not Current
@@ -64,6 +66,7 @@ func clientOf(s *hoistv1.ClientStatus) Client {
 		TokenName: s.GetTokenName(), Connections: s.GetConnections(), CountsRequests: s.GetCountsRequests(),
 		Epoch: s.GetEpoch(), Revision: s.GetRevision(), Heard: time.Duration(s.GetAgeMs()) * time.Millisecond,
 		session: c.GetSession(), tokenID: s.GetTokenId(), edgeToken: s.GetEdgeToken(),
+		HidesEventOrigins: !c.GetMarksClientEvents() && (c.GetSdk() == edgeSDK || c.GetSdk() == "" && s.GetEdgeToken()),
 	}
 }
 

@@ -215,6 +215,7 @@ func sanitize(in *hoistv1.ClientStatus) *hoistv1.ClientStatus {
 		ApplicationVersion: printable(c.GetApplicationVersion()),
 		Sdk:                printable(c.GetSdk()),
 		SdkVersion:         printable(c.GetSdkVersion()),
+		MarksClientEvents:  c.GetMarksClientEvents(),
 	}
 	for _, text := range []*string{&s.Epoch, &s.Via, &s.Protocol, &s.Address, &s.TokenId, &s.TokenName} {
 		*text = printable(*text)

@@ -46,6 +46,7 @@ func (er EventRecorder) Record(
 		return nil, err
 	}
 	view := caller.View()
+	r.FromClient = r.GetFromClient() || view.Client // an edge forwards the batch with its own token
 	if !view.Client && view.Filter == nil {
 		return er.Events.Record(ctx, scope, r)
 	}

@@ -16,9 +16,9 @@ import (
 )
 
 // resolveTemplate returns the named or the default template, or else the built-in plan as a template without a key.
-func (s TemplateStart) resolveTemplate(env *fsm.Environment) (*model.PlanTemplate, error) {
+func (s TemplateStart) resolveTemplate(env *fsm.Environment, chooseChecks func() builtinplan.Checks) (*model.PlanTemplate, error) {
 	if _, hasDefault := env.DefaultTemplate(); s.Template == "" && !hasDefault {
-		return s.builtInPlan()
+		return s.builtInPlan(chooseChecks())
 	}
 	t, err := env.ResolveTemplate(s.Template)
 	if err == nil && (len(s.Steps) > 0 || s.Hold != nil || s.NoAnalysis || len(s.Allow) > 0) {
@@ -29,8 +29,8 @@ func (s TemplateStart) resolveTemplate(env *fsm.Environment) (*model.PlanTemplat
 }
 
 // builtInPlan returns the plan of an environment without a default template.
-func (s TemplateStart) builtInPlan() (*model.PlanTemplate, error) {
-	options := builtinplan.Options{Steps: s.Steps, NoAnalysis: s.NoAnalysis, Allow: s.Allow}
+func (s TemplateStart) builtInPlan(checks builtinplan.Checks) (*model.PlanTemplate, error) {
+	options := builtinplan.Options{Steps: s.Steps, NoAnalysis: s.NoAnalysis, Allow: s.Allow, Checks: checks}
 	if s.Hold != nil {
 		if *s.Hold <= 0 {
 			return nil, FieldProblem("/hold", "plan.hold", "expected a duration above 0, such as 5m")
@@ -48,9 +48,9 @@ func (s TemplateStart) builtInPlan() (*model.PlanTemplate, error) {
 		return nil, FieldProblem("/allow", "plan.requests", "a rollout without analysis compares no requests; omit one of the two options")
 	}
 	for _, name := range s.Allow {
-		if !rolloutrule.CanAllow(name) {
+		if !rolloutrule.CanAllow(name) && name != builtinplan.PageErrors {
 			return nil, FieldProblem("/allow", "plan.requests",
-				fmt.Sprintf("invalid difference %.64q: expected %s", name, rolloutrule.AllowChoices))
+				fmt.Sprintf("invalid difference %.64q: expected %s, %s", name, builtinplan.PageErrors, rolloutrule.AllowChoices))
 		}
 	}
 	return options.Template(), nil
@@ -89,7 +89,11 @@ var middlewareLines = []struct{ sdk, line string }{
 }
 
 // describeUncounted returns the message for an environment in which no application counts requests, with the line to add.
-func (rollouts Rollouts) describeUncounted(ctx context.Context, scope model.Scope) string {
+func (rollouts Rollouts) describeUncounted(ctx context.Context, scope model.Scope, t flagTraffic) string {
+	problem := "no connected application counts requests in " + scope.Environment
+	if t.pages.areAlone {
+		return problem + "; " + t.pages.advise()
+	}
 	var connected []clients.Client
 	if rollouts.directory != nil {
 		connected = rollouts.directory.Connected(ctx, scope).Clients
@@ -101,8 +105,11 @@ func (rollouts Rollouts) describeUncounted(ctx context.Context, scope model.Scop
 			used = append(used, m.line)
 		}
 	}
-	return fmt.Sprintf("no connected application counts requests in %s; add %s", scope.Environment,
-		cmp.Or(strings.Join(used, ", or "), strings.Join(all, ", or ")))
+	text := problem + "; add " + cmp.Or(strings.Join(used, ", or "), strings.Join(all, ", or "))
+	if t.pages.isVisible {
+		text += "; " + t.pages.advise()
+	}
+	return text
 }
 
 // checkCounted rejects a start of the built-in plan that nothing would measure. A start that changes nothing, or that fails for another
@@ -117,6 +124,7 @@ func (rollouts Rollouts) checkCounted(ctx context.Context, req Request, state *f
 	if c.preview(state, env, req.Caller.Actor) == nil {
 		return nil
 	}
+	detail := rollouts.describeUncounted(ctx, c.Scope, rollouts.readTraffic(ctx, env, c.Plan.Flag))
 	return c.Target(model.ObjectFlag, c.Plan.Flag).Annotate(&model.Error{Kind: model.KindState, Op: c.Verb(),
-		Detail: rollouts.describeUncounted(ctx, c.Scope) + "; to advance by time alone, use --no-analysis" + warnings.ChangeOptionIn(env)})
+		Detail: detail + "; to advance by time alone, use --no-analysis" + warnings.ChangeOptionIn(env)})
 }

@@ -35,6 +35,7 @@ type flagTraffic struct {
 	gaps            []string // why applications or tokens may be missing from these lists
 	countsRequests  bool     // any application of the environment does
 	perSecond       float64  // the evaluations of the counting applications
+	pages           pageTraffic
 }
 
 // countingApplications is clients.Directory.CountingApplications with the names that usage counts have.
@@ -73,6 +74,7 @@ func (rollouts Rollouts) readTraffic(ctx context.Context, env *fsm.Environment, 
 	for _, gap := range counts.GetCoverage().GetGaps() {
 		t.gaps = append(t.gaps, gap.GetMessage())
 	}
+	t.pages = rollouts.readPageTraffic(env, counts.GetFlag(), period)
 	for _, a := range counts.GetFlag().GetApplications() {
 		name, coverage := a.GetApplication(), counting[a.GetApplication()]
 		if a.GetClientToken() {
@@ -132,12 +134,13 @@ func (rollouts Rollouts) addOverview(
 ) {
 	t, check := rollouts.readTraffic(ctx, env, r.Flag), requestCheckOf(c.Plan)
 	out.Overview = &hoistv1.RolloutOverview{
-		Steps: sentence.Steps(r) + t.estimateFirstWeight(r, check), Metrics: sentence.Metrics(c.Plan), Applications: t.describe(check),
-		CountingApplications: t.counting, OtherApplications: t.other, CountsRequests: t.countsRequests,
+		Steps: sentence.Steps(r) + t.estimateFirstWeight(r, check), Metrics: sentence.Metrics(c.Plan), Applications: t.describe(c.Plan),
+		CountingApplications: t.counting, OtherApplications: t.other, CountsRequests: t.countsRequests, ReportingPages: t.pages.reporting,
 	}
 	if check != nil {
 		out.Overview.Metrics += requestCheckScope
 	}
+	t.pages.addToOverview(r, out)
 	warnIf := func(applies bool, format string, args ...any) {
 		if applies {
 			out.Warnings = append(out.Warnings, fmt.Sprintf(format, args...))
@@ -149,11 +152,17 @@ func (rollouts Rollouts) addOverview(
 	warnIf(len(t.counting)+len(t.other)+len(t.possible)+len(t.starting)+len(t.ambiguous) == 0,
 		"no application has evaluated %s in %s in the last day; check the key and the environment, "+
 			"unless it was deployed in the last minute", r.Flag, env.Key())
-	warnIf(check == nil && c.Template != "" && t.countsRequests, "template %s drops the request check of the built-in plan; "+
+	warnIf(check == nil && c.Template != "" && t.countsRequests && (!t.pages.areAlone || !checksPages(c.Plan)), "template %s drops the request check of the built-in plan; "+
 		"to keep it, add `{name: requests, requests: {}}` to the template's background metrics", c.Template)
-	warnIf(check != nil && t.countsRequests && len(t.counting)+len(t.starting)+len(t.ambiguous) == 0 && len(t.other) > 0,
-		"no application of %s counts requests, so the rollout will wait; add the SDK's middleware, or use other metrics or --no-analysis%s",
-		r.Flag, warnings.ChangeOptionIn(env))
+	remedy := "add the SDK's middleware"
+	if t.pages.areAlone {
+		remedy = t.pages.advise()
+	}
+	willWait := check != nil && t.countsRequests && len(t.counting)+len(t.starting)+len(t.ambiguous) == 0 && len(t.other) > 0
+	warnIf(willWait, "no application of %s counts requests, so the rollout will wait; %s, or use other metrics or --no-analysis%s",
+		r.Flag, remedy, warnings.ChangeOptionIn(env))
+	warnIf(check != nil && t.countsRequests && !(willWait && t.pages.areAlone) && len(t.pages.silent) > 0,
+		"the errors in the pages of %s are not checked; %s", warnings.JoinFirst(t.pages.silent, maxNamedApplications), adviseReportErrors)
 	if check != nil && len(t.gaps) > 0 {
 		out.Warnings = append(out.Warnings, t.describeGaps())
 	}
@@ -162,7 +171,7 @@ func (rollouts Rollouts) addOverview(
 			"to see why: hoist flag history %s -e %s", earlier.ID, r.Flag, env.Key()))
 	}
 	if check != nil && !t.countsRequests {
-		out.Warnings = append(out.Warnings, rollouts.describeUncounted(ctx, c.Scope))
+		out.Warnings = append(out.Warnings, rollouts.describeUncounted(ctx, c.Scope, t))
 	}
 }
 
@@ -179,8 +188,8 @@ func (rollouts Rollouts) uncheckedWarnings(ctx context.Context, scope model.Scop
 	}
 	t := rollouts.readTraffic(ctx, env, r.Flag)
 	var list problem.List
-	if len(t.other)+len(t.ambiguous)+len(t.possible) > 0 {
-		warning := problem.New(problem.PartialData, "not all applications are checked: %s", t.describe(requestCheckOf(r.Plan())))
+	if len(t.unchecked(r.Plan()))+len(t.ambiguous)+len(t.possible) > 0 {
+		warning := problem.New(problem.PartialData, "not all applications are checked: %s", t.describe(r.Plan()))
 		list = append(list, warning.About(model.ObjectRollout, r.ID))
 	}
 	if len(t.gaps) > 0 {
@@ -230,30 +239,39 @@ func (t flagTraffic) estimateFirstWeight(r *model.Rollout, check *model.Requests
 	}
 	needed := requesthealth.MinRequests(check)
 	seconds := float64(needed) / t.perSecond * float64(model.All) / float64(weight)
-	estimate, unit := time.Duration(min(seconds, (999*day).Seconds()))*time.Second, time.Minute
-	if estimate > 2*time.Hour {
-		unit = time.Hour
-	}
-	return fmt.Sprintf(
-		"; the first weight needs about %s for %d requests",
-		sentence.FormatDuration(max(estimate.Round(unit), unit)),
-		needed,
-	)
+	estimate := time.Duration(min(seconds, (999*day).Seconds())) * time.Second
+	return fmt.Sprintf("; the first weight needs about %s for %d requests", formatEstimate(estimate), needed)
 }
 
-// describe names the applications of a flag in one line. check may be nil.
-func (t flagTraffic) describe(check *model.Requests) string {
+func formatEstimate(d time.Duration) string {
+	unit := time.Minute
+	if d > 2*time.Hour {
+		unit = time.Hour
+	}
+	return sentence.FormatDuration(max(d.Round(unit), unit))
+}
+
+// unchecked returns the applications that evaluate the flag and count no requests, unless the plan checks their pages.
+func (t flagTraffic) unchecked(p *model.Plan) []string {
+	return slices.DeleteFunc(slices.Clone(t.other), func(name string) bool { return checksPages(p) && slices.Contains(t.pages.reporting, name) })
+}
+
+// describe names the applications of a flag in one line.
+func (t flagTraffic) describe(p *model.Plan) string {
 	var parts []string
 	add := func(names []string, state string) {
 		if len(names) > 0 {
 			parts = append(parts, warnings.JoinFirst(names, maxNamedApplications)+" ("+state+")")
 		}
 	}
-	if check == nil {
-		add(slices.Concat(t.checked, t.other), "requests unchecked")
+	if checksPages(p) {
+		add(t.pages.reporting, "page errors checked")
+	}
+	if requestCheckOf(p) == nil {
+		add(slices.Concat(t.checked, t.unchecked(p)), "requests unchecked")
 	} else {
 		add(t.checked, "checked")
-		add(t.other, "unchecked: no requests are counted")
+		add(t.unchecked(p), "unchecked: no requests are counted")
 	}
 	add(t.ambiguous, "may be unchecked: several tokens have this name; upgrade all servers and edges to distinguish them")
 	add(t.starting, "just connected, counts requests")

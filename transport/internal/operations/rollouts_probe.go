@@ -10,6 +10,7 @@ import (
 
 	"github.com/hoistflags/hoist/fsm"
 	"github.com/hoistflags/hoist/fsm/model"
+	"github.com/hoistflags/hoist/internal/leader/pageerrors"
 	hoistv1 "github.com/hoistflags/hoist/transport/api/hoist/v1"
 	"github.com/hoistflags/hoist/transport/apierror"
 	"github.com/hoistflags/hoist/transport/internal/measurement"
@@ -69,7 +70,7 @@ func (rollouts Rollouts) addProbes(
 // the metrics that send none.
 func queriedMetrics(p *model.Plan) (names []string, metrics []*model.Metric, uncounted []string) {
 	for _, m := range p.Metrics() {
-		if m.Requests != nil { // addOverview warns if it would have no data
+		if m.Requests != nil || pageerrors.Is(m) { // addOverview warns if it would have no data
 			continue
 		}
 		if m.Provider().Address == "" {

@@ -12,6 +12,7 @@ import (
 	"github.com/hoistflags/hoist/evaluator"
 	"github.com/hoistflags/hoist/fsm"
 	"github.com/hoistflags/hoist/fsm/model"
+	"github.com/hoistflags/hoist/internal/leader/builtinplan"
 	hoistv1 "github.com/hoistflags/hoist/transport/api/hoist/v1"
 	"github.com/hoistflags/hoist/transport/apierror"
 	"github.com/hoistflags/hoist/transport/auth"
@@ -114,9 +115,10 @@ type TemplateStart struct {
 	Steps []model.Percent `json:"steps,omitempty"`
 	// For the built-in plan: how long each percentage is held. Default: 5m.
 	Hold *model.Duration `json:"hold,omitzero"`
-	// For the built-in plan: advance by time alone, without the metric `requests`.
+	// For the built-in plan: advance by time alone, without metrics.
 	NoAnalysis bool `json:"noAnalysis,omitzero"`
 	// For the built-in plan: the differences that the release intends, of `4xx`, `redirects`, `abandoned`, `slow` and `other`.
+	// `page-errors` omits the check of the pages' errors.
 	Allow []string `json:"allow,omitempty"`
 }
 
@@ -137,7 +139,7 @@ func (rollouts Rollouts) StartFromTemplate(
 		if err != nil {
 			return nil, err
 		}
-		t, err := in.resolveTemplate(env)
+		t, err := in.resolveTemplate(env, func() builtinplan.Checks { return rollouts.chooseChecks(ctx, env, in, opts) })
 		if err != nil {
 			return nil, err
 		}
@@ -187,6 +189,7 @@ func (rollouts Rollouts) startResponse(
 	}
 	if planned != nil && c.Plan != nil {
 		out.Warnings = append(out.Warnings, warnings.OfLateRollbacks(env, c.Plan)...)
+		out.Warnings = append(out.Warnings, rollouts.warnOfPublicEvents(ctx, env, planned)...)
 		rollouts.addOverview(ctx, env, c, planned, out)
 	}
 	if receipt.GetDryRun() && receipt.GetChanged() {

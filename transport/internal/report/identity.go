@@ -58,7 +58,7 @@ func (id Identity) clientInfo() *hoistv1.ClientInfo {
 		SdkVersion:         firstName(sdkVersion, "devel"),
 	}
 	if id.Edge {
-		info.Sdk, info.SdkVersion = "edge", info.ApplicationVersion
+		info.Sdk, info.SdkVersion, info.MarksClientEvents = "edge", info.ApplicationVersion, true
 	}
 	return info
 }

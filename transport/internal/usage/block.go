@@ -16,7 +16,7 @@ type kind uint8
 
 const (
 	kindFlag      kind = iota // evaluations of a flag, by variant
-	kindBulk                  // reads of all flags; see BulkRead
+	kindBulk                  // reads of all flags; see BulkRead, and errorReportsKey
 	kindUnknown               // evaluations of a key that is not a flag
 	kindAttribute             // an attribute name, by type; it has no counts
 	kinds

@@ -50,6 +50,8 @@ type tally struct {
 	requests     atomic.Uint64
 	subscribed   atomic.Bool
 	lastActiveAt time.Time
+
+	withErrorReports flagSet
 }
 
 // HeaderApplication is the request header in which a caller names its application.
@@ -215,7 +217,7 @@ func (t *tally) drain(add func(*hoistv1.ApplicationUsage)) {
 	if t.subscribed.Swap(false) {
 		bulk = append(bulk, &hoistv1.VariantCount{Flag: bulkKey, Variant: variantSubscription})
 	}
-	if bulk != nil {
-		emit(&hoistv1.ApplicationUsage{Counts: bulk})
+	if flags := t.withErrorReports.take(); len(bulk)+len(flags) > 0 {
+		emit(&hoistv1.ApplicationUsage{Counts: bulk, FlagsWithErrorReports: flags})
 	}
 }

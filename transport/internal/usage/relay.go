@@ -165,10 +165,12 @@ func (b *block) takeReports() (reports []*hoistv1.ApplicationUsage) {
 
 // appendCell adds a cell to a report and returns the number of entries that this took.
 func appendCell(u *hoistv1.ApplicationUsage, key recordKey, variantName string, c cell) (entries int) {
-	switch key.kind {
-	case kindUnknown:
+	switch {
+	case key.kind == kindBulk && key.name != bulkKey:
+		u.FlagsWithErrorReports = append(u.FlagsWithErrorReports, key.name)
+	case key.kind == kindUnknown:
 		u.UnknownKeys = append(u.UnknownKeys, &hoistv1.UnknownKeyCount{Key: key.name, Count: c.count})
-	case kindAttribute:
+	case key.kind == kindAttribute:
 		u.Attributes = append(u.Attributes, &hoistv1.ContextAttribute{Name: key.name, Types: []string{variantName}})
 	default:
 		u.Counts = append(u.Counts, &hoistv1.VariantCount{Flag: key.name, Variant: variantName, Count: c.count})

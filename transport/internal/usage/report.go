@@ -50,6 +50,11 @@ func (b *block) addReport(u *hoistv1.ApplicationUsage, flags flagLookup, at int6
 			countUnknown(c.GetFlag(), c.GetCount())
 		}
 	}
+	for _, key := range u.GetFlagsWithErrorReports() {
+		if _, ok := flags(key); ok {
+			b.count(errorReportsKey(key), a, "", 0, at)
+		}
+	}
 	for _, c := range u.GetUnknownKeys() {
 		countUnknown(c.GetKey(), c.GetCount())
 	}

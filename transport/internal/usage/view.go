@@ -226,6 +226,7 @@ func (v view) flag(flag *fsm.FlagRecord) *hoistv1.FlagUsage {
 		u.Evaluations, u.Variants = sum(u.Evaluations, c.count), addCount(u.Variants, r.variants[c.variant].name, c.count)
 		out.LastUsed = later(out.LastUsed, c)
 	}
+	v.markErrorReports(flag.Key, all)
 	for _, dependent := range dependents(v.env, flag.Key) {
 		r := v.recordOf(dependent)
 		n, _ := r.totals()

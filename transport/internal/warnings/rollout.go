@@ -24,6 +24,7 @@ func OfLateRollbacks(env *fsm.Environment, p *model.Plan) (warnings []string) {
 	for _, m := range p.Analysis.Background.Metrics {
 		earliest, remedy := m.InitialDelay, "lower its initialDelay, interval or failureLimit"
 		if m.Outcomes != nil {
+			// The built-in metric is not found. Its window is fixed, and the overview has its duration.
 			if counted, ok := env.Metric(m.Outcomes.Metric); ok && counted.Window+counted.Grace > earliest {
 				earliest, remedy = counted.Window+counted.Grace, "shorten its window with the option --window of hoist metric put"
 			}

@@ -273,7 +273,7 @@ func TestRolloutStart_BuiltInPlanNeedsCountsOrNoAnalysis(t *testing.T) {
 			"checkout --steps half":               "invalid percentage",
 			"checkout --hold 0s":                  "above 0",
 			"checkout --variant=":                 "--variant is empty",
-			"checkout --allow 5xx":                "expected 4xx, redirects",
+			"checkout --allow 5xx":                "expected page-errors, 4xx, redirects",
 			"checkout --allow slow --no-analysis": "compares no requests",
 			"chekout":                             "not found",
 			"plan.yaml":                           "no such file",

@@ -1417,7 +1417,9 @@ type Metric struct {
 	Cap float64 `protobuf:"fixed64,10,opt,name=cap,proto3" json:"cap,omitempty"`
 	// For a mean or count: an event name. The metric is then a ratio, divided by the number of these
 	// events instead of the number of users.
-	Denominator   string `protobuf:"bytes,11,opt,name=denominator,proto3" json:"denominator,omitempty"`
+	Denominator string `protobuf:"bytes,11,opt,name=denominator,proto3" json:"denominator,omitempty"`
+	// Whose events count: servers ignores those of client tokens, which any visitor can send. Empty: any.
+	From          string `protobuf:"bytes,110,opt,name=from,proto3" json:"from,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1532,6 +1534,13 @@ func (x *Metric) GetCap() float64 {
 func (x *Metric) GetDenominator() string {
 	if x != nil {
 		return x.Denominator
+	}
+	return ""
+}
+
+func (x *Metric) GetFrom() string {
+	if x != nil {
+		return x.From
 	}
 	return ""
 }
@@ -2830,7 +2839,7 @@ const file_hoist_v1_experiment_proto_rawDesc = "" +
 	"\x12variance_reduction\x18\x0e \x01(\x01R\x11varianceReduction\x12\x14\n" +
 	"\x05faded\x18\x0f \x01(\bR\x05faded\x12D\n" +
 	"\x0eat_planned_end\x18\x10 \x01(\v2\x1e.hoist.v1.ExperimentDifferenceR\fatPlannedEnd\x12$\n" +
-	"\x0etoo_few_events\x18\x11 \x01(\bR\ftooFewEvents\"\xbe\x02\n" +
+	"\x0etoo_few_events\x18\x11 \x01(\bR\ftooFewEvents\"\xd2\x02\n" +
 	"\x06Metric\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x12\n" +
 	"\x04name\x18\x02 \x01(\tR\x04name\x12\x12\n" +
@@ -2846,7 +2855,8 @@ const file_hoist_v1_experiment_proto_rawDesc = "" +
 	"\x05grace\x18\x14 \x01(\tR\x05grace\x12\x10\n" +
 	"\x03cap\x18\n" +
 	" \x01(\x01R\x03cap\x12 \n" +
-	"\vdenominator\x18\v \x01(\tR\vdenominator\"p\n" +
+	"\vdenominator\x18\v \x01(\tR\vdenominator\x12\x12\n" +
+	"\x04from\x18n \x01(\tR\x04from\"p\n" +
 	"\x0eMetricCounters\x12\x18\n" +
 	"\aaddress\x18\x01 \x01(\tR\aaddress\x12\x16\n" +
 	"\x06events\x18\x02 \x01(\tR\x06events\x12\x14\n" +

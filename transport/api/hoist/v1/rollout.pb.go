@@ -2388,7 +2388,8 @@ type TemplateStart struct {
 	Hold string `protobuf:"bytes,9,opt,name=hold,proto3" json:"hold,omitempty"`
 	// For the built-in plan: advance by time alone, without the metric `requests`.
 	NoAnalysis bool `protobuf:"varint,10,opt,name=no_analysis,json=noAnalysis,proto3" json:"no_analysis,omitempty"`
-	// For the built-in plan: the differences that the release intends, of 4xx, redirects, abandoned, slow and other.
+	// For the built-in plan: the differences that the release intends, of 4xx, redirects, abandoned, slow and other. page-errors
+	// omits the check of the pages' errors.
 	Allow         []string `protobuf:"bytes,11,rep,name=allow,proto3" json:"allow,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -2702,6 +2703,8 @@ type RolloutOverview struct {
 	OtherApplications []string `protobuf:"bytes,5,rep,name=other_applications,json=otherApplications,proto3" json:"other_applications,omitempty"`
 	// An application of the environment has recently counted requests, so the built-in plan can start.
 	CountsRequests bool `protobuf:"varint,6,opt,name=counts_requests,json=countsRequests,proto3" json:"counts_requests,omitempty"`
+	// The applications whose pages have read the flag within a day and report their errors, whether or not the plan checks them.
+	ReportingPages []string `protobuf:"bytes,110,rep,name=reporting_pages,json=reportingPages,proto3" json:"reporting_pages,omitempty"`
 	unknownFields  protoimpl.UnknownFields
 	sizeCache      protoimpl.SizeCache
 }
@@ -2776,6 +2779,13 @@ func (x *RolloutOverview) GetCountsRequests() bool {
 		return x.CountsRequests
 	}
 	return false
+}
+
+func (x *RolloutOverview) GetReportingPages() []string {
+	if x != nil {
+		return x.ReportingPages
+	}
+	return nil
 }
 
 type GetRolloutRequest struct {
@@ -4248,14 +4258,15 @@ const file_hoist_v1_rollout_proto_rawDesc = "" +
 	"\bwarnings\x18\x02 \x03(\tR\bwarnings\x12.\n" +
 	"\x06probes\x18\x03 \x03(\v2\x16.hoist.v1.RolloutProbeR\x06probes\x125\n" +
 	"\boverview\x18\x04 \x01(\v2\x19.hoist.v1.RolloutOverviewR\boverview\x12+\n" +
-	"\areceipt\x18\x0f \x01(\v2\x11.hoist.v1.ReceiptR\areceipt\"\xf2\x01\n" +
+	"\areceipt\x18\x0f \x01(\v2\x11.hoist.v1.ReceiptR\areceipt\"\x9b\x02\n" +
 	"\x0fRolloutOverview\x12\x14\n" +
 	"\x05steps\x18\x01 \x01(\tR\x05steps\x12\x18\n" +
 	"\ametrics\x18\x02 \x01(\tR\ametrics\x12\"\n" +
 	"\fapplications\x18\x03 \x01(\tR\fapplications\x123\n" +
 	"\x15counting_applications\x18\x04 \x03(\tR\x14countingApplications\x12-\n" +
 	"\x12other_applications\x18\x05 \x03(\tR\x11otherApplications\x12'\n" +
-	"\x0fcounts_requests\x18\x06 \x01(\bR\x0ecountsRequests\"\xa2\x01\n" +
+	"\x0fcounts_requests\x18\x06 \x01(\bR\x0ecountsRequests\x12'\n" +
+	"\x0freporting_pages\x18n \x03(\tR\x0ereportingPages\"\xa2\x01\n" +
 	"\x11GetRolloutRequest\x12 \n" +
 	"\venvironment\x18\x01 \x01(\tR\venvironment\x12\x0e\n" +
 	"\x02id\x18\x02 \x01(\tR\x02id\x12\x18\n" +

@@ -465,10 +465,12 @@ type ClientInfo struct {
 	// The host or pod. Several sessions can have the same instance.
 	Instance string `protobuf:"bytes,4,opt,name=instance,proto3" json:"instance,omitempty"`
 	// "go", "node" or "python"; "edge" for an edge.
-	Sdk           string `protobuf:"bytes,5,opt,name=sdk,proto3" json:"sdk,omitempty"`
-	SdkVersion    string `protobuf:"bytes,6,opt,name=sdk_version,json=sdkVersion,proto3" json:"sdk_version,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	Sdk        string `protobuf:"bytes,5,opt,name=sdk,proto3" json:"sdk,omitempty"`
+	SdkVersion string `protobuf:"bytes,6,opt,name=sdk_version,json=sdkVersion,proto3" json:"sdk_version,omitempty"`
+	// Set by an edge that sets RecordEventsRequest.from_client.
+	MarksClientEvents bool `protobuf:"varint,110,opt,name=marks_client_events,json=marksClientEvents,proto3" json:"marks_client_events,omitempty"`
+	unknownFields     protoimpl.UnknownFields
+	sizeCache         protoimpl.SizeCache
 }
 
 func (x *ClientInfo) Reset() {
@@ -541,6 +543,13 @@ func (x *ClientInfo) GetSdkVersion() string {
 		return x.SdkVersion
 	}
 	return ""
+}
+
+func (x *ClientInfo) GetMarksClientEvents() bool {
+	if x != nil {
+		return x.MarksClientEvents
+	}
+	return false
 }
 
 // ClientStatus is what a subscriber serves.
@@ -954,8 +963,10 @@ type ApplicationUsage struct {
 	// Contexts for the impact preview, as JSON objects of at most 2 KiB; at most 100 from an SDK. This is the only field with attribute
 	// values. It is sent only if the application opted in and Progress.accepts_contexts is set, and is never written to disk.
 	SampledContexts [][]byte `protobuf:"bytes,8,rep,name=sampled_contexts,json=sampledContexts,proto3" json:"sampled_contexts,omitempty"`
-	unknownFields   protoimpl.UnknownFields
-	sizeCache       protoimpl.SizeCache
+	// Set by an edge: the flags that were read by pages that report their errors.
+	FlagsWithErrorReports []string `protobuf:"bytes,110,rep,name=flags_with_error_reports,json=flagsWithErrorReports,proto3" json:"flags_with_error_reports,omitempty"`
+	unknownFields         protoimpl.UnknownFields
+	sizeCache             protoimpl.SizeCache
 }
 
 func (x *ApplicationUsage) Reset() {
@@ -1040,6 +1051,13 @@ func (x *ApplicationUsage) GetAttributesTruncated() bool {
 func (x *ApplicationUsage) GetSampledContexts() [][]byte {
 	if x != nil {
 		return x.SampledContexts
+	}
+	return nil
+}
+
+func (x *ApplicationUsage) GetFlagsWithErrorReports() []string {
+	if x != nil {
+		return x.FlagsWithErrorReports
 	}
 	return nil
 }
@@ -2357,7 +2375,7 @@ const file_hoist_v1_sync_proto_rawDesc = "" +
 	"\tredirects\x18\x06 \x01(\rR\tredirects\x12\x1c\n" +
 	"\tabandoned\x18\a \x01(\rR\tabandoned\"/\n" +
 	"\x11ReportUseResponse\x12\x1a\n" +
-	"\baccepted\x18\x01 \x01(\bR\baccepted\"\xc8\x01\n" +
+	"\baccepted\x18\x01 \x01(\bR\baccepted\"\xf8\x01\n" +
 	"\n" +
 	"ClientInfo\x12\x18\n" +
 	"\asession\x18\x01 \x01(\tR\asession\x12 \n" +
@@ -2366,7 +2384,8 @@ const file_hoist_v1_sync_proto_rawDesc = "" +
 	"\binstance\x18\x04 \x01(\tR\binstance\x12\x10\n" +
 	"\x03sdk\x18\x05 \x01(\tR\x03sdk\x12\x1f\n" +
 	"\vsdk_version\x18\x06 \x01(\tR\n" +
-	"sdkVersion\"\x82\x06\n" +
+	"sdkVersion\x12.\n" +
+	"\x13marks_client_events\x18n \x01(\bR\x11marksClientEvents\"\x82\x06\n" +
 	"\fClientStatus\x12,\n" +
 	"\x06client\x18\x01 \x01(\v2\x14.hoist.v1.ClientInfoR\x06client\x12\x1a\n" +
 	"\bsequence\x18\x02 \x01(\x04R\bsequence\x12\x14\n" +
@@ -2407,7 +2426,7 @@ const file_hoist_v1_sync_proto_rawDesc = "" +
 	"\bincludes\x18\x05 \x03(\v2\x16.hoist.v1.UsageBatchIdR\bincludes\"D\n" +
 	"\fUsageBatchId\x12\x18\n" +
 	"\asession\x18\x01 \x01(\tR\asession\x12\x1a\n" +
-	"\bsequence\x18\x02 \x01(\x04R\bsequence\"\x90\x03\n" +
+	"\bsequence\x18\x02 \x01(\x04R\bsequence\"\xc9\x03\n" +
 	"\x10ApplicationUsage\x12 \n" +
 	"\vapplication\x18\x01 \x01(\tR\vapplication\x12!\n" +
 	"\fclient_token\x18\x02 \x01(\bR\vclientToken\x12.\n" +
@@ -2418,7 +2437,8 @@ const file_hoist_v1_sync_proto_rawDesc = "" +
 	"attributes\x12/\n" +
 	"\x13dropped_evaluations\x18\x06 \x01(\x04R\x12droppedEvaluations\x121\n" +
 	"\x14attributes_truncated\x18\a \x01(\bR\x13attributesTruncated\x12)\n" +
-	"\x10sampled_contexts\x18\b \x03(\fR\x0fsampledContexts\"R\n" +
+	"\x10sampled_contexts\x18\b \x03(\fR\x0fsampledContexts\x127\n" +
+	"\x18flags_with_error_reports\x18n \x03(\tR\x15flagsWithErrorReports\"R\n" +
 	"\fVariantCount\x12\x12\n" +
 	"\x04flag\x18\x01 \x01(\tR\x04flag\x12\x18\n" +
 	"\avariant\x18\x02 \x01(\tR\avariant\x12\x14\n" +

@@ -469,7 +469,9 @@ type FlagUser struct {
 	IndirectEvaluations uint64                 `protobuf:"varint,6,opt,name=indirect_evaluations,json=indirectEvaluations,proto3" json:"indirect_evaluations,omitempty"`
 	Through             []string               `protobuf:"bytes,7,rep,name=through,proto3" json:"through,omitempty"`
 	// The application reported a use without a count, as SDKs and edges of earlier releases do.
-	Uncounted     bool `protobuf:"varint,8,opt,name=uncounted,proto3" json:"uncounted,omitempty"`
+	Uncounted bool `protobuf:"varint,8,opt,name=uncounted,proto3" json:"uncounted,omitempty"`
+	// Pages with the browser SDK's option reportErrors have read the flag.
+	ReportsErrors bool `protobuf:"varint,110,opt,name=reports_errors,json=reportsErrors,proto3" json:"reports_errors,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -556,6 +558,13 @@ func (x *FlagUser) GetThrough() []string {
 func (x *FlagUser) GetUncounted() bool {
 	if x != nil {
 		return x.Uncounted
+	}
+	return false
+}
+
+func (x *FlagUser) GetReportsErrors() bool {
+	if x != nil {
+		return x.ReportsErrors
 	}
 	return false
 }
@@ -1109,7 +1118,7 @@ const file_hoist_v1_usage_proto_rawDesc = "" +
 	"\fapplications\x18\a \x03(\v2\x12.hoist.v1.FlagUserR\fapplications\x1a;\n" +
 	"\rVariantsEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
-	"\x05value\x18\x02 \x01(\x04R\x05value:\x028\x01\"\x90\x03\n" +
+	"\x05value\x18\x02 \x01(\x04R\x05value:\x028\x01\"\xb7\x03\n" +
 	"\bFlagUser\x12 \n" +
 	"\vapplication\x18\x01 \x01(\tR\vapplication\x12!\n" +
 	"\fclient_token\x18\x02 \x01(\bR\vclientToken\x12 \n" +
@@ -1118,7 +1127,8 @@ const file_hoist_v1_usage_proto_rawDesc = "" +
 	"\tlast_used\x18\x05 \x01(\v2\x1a.google.protobuf.TimestampR\blastUsed\x121\n" +
 	"\x14indirect_evaluations\x18\x06 \x01(\x04R\x13indirectEvaluations\x12\x18\n" +
 	"\athrough\x18\a \x03(\tR\athrough\x12\x1c\n" +
-	"\tuncounted\x18\b \x01(\bR\tuncounted\x1a;\n" +
+	"\tuncounted\x18\b \x01(\bR\tuncounted\x12%\n" +
+	"\x0ereports_errors\x18n \x01(\bR\rreportsErrors\x1a;\n" +
 	"\rVariantsEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
 	"\x05value\x18\x02 \x01(\x04R\x05value:\x028\x01\"\xc1\x01\n" +

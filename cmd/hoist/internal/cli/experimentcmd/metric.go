@@ -45,7 +45,7 @@ func metricPutCommand(a *command.App) *cobra.Command {
 With --denominator, a mean or count is a ratio metric: it is divided by the number of those events instead of the number of users.
 
 A rate can also come from two Prometheus counters. They count requests instead of users, and the results are labelled accordingly.`,
-		Example: `  hoist metric put sales --event purchase
+		Example: `  hoist metric put sales --event purchase --from servers
   hoist metric put revenue --event purchase --kind mean --window 7d
   hoist metric put order-value --event purchase --kind mean --denominator purchase --cap 500
   hoist metric put slow --event answer --kind quantile --threshold 0.3 --good down --margin 0.5
@@ -62,6 +62,7 @@ A rate can also come from two Prometheus counters. They count requests instead o
 	f.Float64Var(&m.Cap, "cap", 0, "for a mean or count: the largest value that one user contributes; for a ratio, per denominator event")
 	f.StringVar(&m.Denominator, "denominator", "",
 		"for a mean or count: divide by the number of events with this name, as in revenue per order")
+	f.StringVar(&m.From, "from", "", "whose events count: servers, or any, which includes the public tokens of pages (default any)")
 	f.StringVar(&m.Name, "name", "", "display name")
 	f.StringVar(&counters.Address, "prometheus", "", "address of a Prometheus server to query, instead of --event")
 	f.StringVar(&counters.Source, "source", "", "name of a Prometheus server in the servers' metrics_file, instead of --prometheus")
@@ -114,7 +115,7 @@ func metricListCommand(a *command.App) *cobra.Command {
 			}
 			v := output.View{
 				Message: response,
-				Header:  []string{"KEY", "KIND", "EVENT", "BETTER", "WINDOW", "MARGIN", "NAME", "GRACE", "CAP"},
+				Header:  []string{"KEY", "KIND", "EVENT", "BETTER", "WINDOW", "MARGIN", "NAME", "GRACE", "CAP", "FROM"},
 			}
 			for _, m := range response.GetMetrics() {
 				v.Names = append(v.Names, m.GetKey())
@@ -127,7 +128,7 @@ func metricListCommand(a *command.App) *cobra.Command {
 				}
 				v.Rows = append(v.Rows, []string{
 					m.GetKey(), m.GetKind(), event, m.GetGood(), output.DurationText(m.GetWindow()), sentence.PercentCell(m.GetMargin()),
-					m.GetName(), m.GetGrace(), limit,
+					m.GetName(), m.GetGrace(), limit, m.GetFrom(),
 				})
 			}
 			return a.ShowList(v, "No metrics found in %s.", n.Environment)

@@ -52,6 +52,9 @@ func rolloutStartCommand(a *command.App) *cobra.Command {
 fail, are slow, get a 4xx status or a redirect, or are abandoned. --allow lists the differences that the release intends. The application
 must count its requests with the SDK (see docs/guides/rollouts.md).
 
+If pages with the browser SDK's option reportErrors read the flag, the rollout also rolls back if more of their users have an uncaught
+error. That check can take hours; --allow page-errors omits it.
+
 The environment's default template, or --template, replaces that built-in plan. So does a plan file in YAML or JSON (see
 docs/reference/rollout-plans.md). --dry-run runs each query of the plan on the server, for the new and the stable variant.
 

@@ -56,7 +56,7 @@ func (o *templateOptions) addFlags(c *cobra.Command) {
 	f.StringSliceVar(&o.steps, "steps", nil, "percentages of the built-in plan, instead of 10,25,50,100")
 	f.StringVar(&o.hold, "hold", "", "how long the built-in plan holds each percentage, instead of 5m")
 	f.BoolVar(&o.noAnalysis, "no-analysis", false, "let the built-in plan advance by time alone")
-	f.StringSliceVar(&o.allow, "allow", nil, "differences that the built-in plan accepts: "+rolloutrule.AllowChoices)
+	f.StringSliceVar(&o.allow, "allow", nil, "differences that the built-in plan accepts: page-errors, "+rolloutrule.AllowChoices)
 }
 
 // check rejects options that are missing or that a plan file would ignore.

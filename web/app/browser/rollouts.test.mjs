@@ -144,8 +144,8 @@ test("start form: an event metric, rings, and a later start", async (t) => {
   assert.deepEqual(plan.analysis.background.metrics, [{ name: "crash", interval: "30s", outcomes: { metric: "crash" } }]);
   const { metrics } = await hoist.call("ExperimentService/ListMetrics", dev);
   assert.deepEqual(
-    metrics.map((m) => [m.event, m.good, m.window]),
-    [["crash", "down", "5m0s"]],
+    metrics.map((m) => [m.event, m.good, m.window, m.from]),
+    [["crash", "down", "5m0s", "servers"]],
   );
 
   await navigateTo(page, "env=dev&start=ringed");

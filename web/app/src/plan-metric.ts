@@ -57,6 +57,8 @@ export interface MetricForm {
   event: string;
   good: string;
   window: string;
+  /** Whose events count: "servers", or "" for pages too. */
+  from: string;
   zeroIsHealthy: boolean;
   /** The differences in requests that the release intends. */
   allow: string[];
@@ -76,7 +78,7 @@ export const newMetricForm = (provider: Provider | undefined, source = ""): Metr
     failures: provider === "outcomes" ? "0" : "2",
     interval: provider === "outcomes" ? "30s" : "1m",
   },
-  ...{ outcome: "", event: "", good: "down", window: "5m", zeroIsHealthy: false, allow: [], minRequests: "" },
+  ...{ outcome: "", event: "", good: "down", window: "5m", from: "servers", zeroIsHealthy: false, allow: [], minRequests: "" },
 });
 
 /** precise removes the binary rounding error of a conversion between a fraction and a percentage. */
@@ -245,6 +247,7 @@ export const outcomeMetricOf = (form: MetricForm, taken: ReadonlySet<string>): M
   event: form.event.trim(),
   good: form.good,
   window: form.window.replace(/\s/g, ""),
+  ...(form.from && { from: form.from }),
 });
 
 /** isSameOutcome reports whether a stored experiment metric measures exactly what a new one would. */
@@ -252,9 +255,16 @@ export const isSameOutcome = (stored: MetricJson, wanted: MetricJson) =>
   stored.kind === wanted.kind &&
   stored.event === wanted.event &&
   stored.good === wanted.good &&
+  (stored.from === "servers") === (wanted.from === "servers") &&
   !stored.margin &&
   !stored.grace &&
   parseSeconds(stored.window ?? "") === parseSeconds(wanted.window ?? "");
 
 /** canGuardRollout reports whether a rollout can compare an experiment metric: it must be a percentage of users with an event. */
 export const canGuardRollout = (m: MetricJson): boolean => (m.kind === "rate" || m.kind === "quantile") && !m.prometheus;
+
+/** The options of an event metric's `from`. */
+export const eventSenders: [string, string][] = [
+  ["servers", "Servers only"],
+  ["", "Pages too, and so any visitor"],
+];

@@ -92,3 +92,10 @@ export async function loadKnownMetrics(
   };
   return [requests, ...others];
 }
+
+/** The built-in metric, which the form offers once pages that report their errors have read the flag. */
+export const pageErrors: KnownMetric = {
+  metric: { name: "page-errors", interval: "10s", outcomes: { metric: "hoist:page-errors" } },
+  title: "Page errors",
+  origin: "Compares the users with an uncaught error. It can take hours.",
+};

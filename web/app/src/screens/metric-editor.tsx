@@ -3,6 +3,7 @@ import { signal } from "@preact/signals";
 import type { MetricJson } from "../api/hoist/v1/experiment_pb";
 import { Advanced } from "../parts/basics";
 import { openDialog, toast } from "../parts/dialog";
+import { eventSenders } from "../plan-metric";
 import { freeKey, displayName } from "../results";
 import { numberIn } from "../values";
 import { write } from "../write";
@@ -40,6 +41,7 @@ export function editMetric(env: string, known: MetricJson[], old: MetricJson | u
     good: old?.good ?? "up",
     window: old?.window || "24h",
     grace: old?.grace ?? "",
+    from: old?.from === "servers" ? "servers" : "",
     margin: String(old?.margin ?? ""),
   });
   const put = (name: keyof typeof fields.value) => (e: { currentTarget: { value: string } }) =>
@@ -102,6 +104,18 @@ export function editMetric(env: string, known: MetricJson[], old: MetricJson | u
                 <input id="metric-window" required autocomplete="off" value={window} onInput={put("window")} />
               </div>
             )}
+            {kind !== "prometheus" && (
+              <div class="field">
+                <label for="metric-from">Sent by</label>
+                <select id="metric-from" value={fields.value.from} onChange={put("from")}>
+                  {eventSenders.map(([value, words]) => (
+                    <option key={value} value={value}>
+                      {words}
+                    </option>
+                  ))}
+                </select>
+              </div>
+            )}
           </div>
           <Advanced open={Boolean(old?.grace || old?.cap || old?.denominator || old?.margin)}>
             <div class="cols">
@@ -134,13 +148,13 @@ export function editMetric(env: string, known: MetricJson[], old: MetricJson | u
     },
     action: "Save",
     act: async (name) => {
-      const { event, kind, threshold, good, window, grace, margin, address, events, total, cap, denominator } = fields.value;
+      const { event, kind, threshold, good, window, grace, margin, address, events, total, cap, denominator, from } = fields.value;
       const key = old?.key ?? freeKey(name, new Set(known.map((m) => m.key ?? "")), "metric");
       const limit = kind === "quantile" ? { threshold: numberIn("Limit", threshold) } : {};
       const source =
         kind === "prometheus"
           ? { kind: "rate", prometheus: { [address.includes(":") ? "address" : "source"]: address.trim(), events, total } }
-          : { kind, event: event.trim(), window: window.replace(/\s/g, ""), grace: grace.replace(/\s/g, "") };
+          : { kind, event: event.trim(), window: window.replace(/\s/g, ""), grace: grace.replace(/\s/g, ""), from };
       const sums = isSum(kind) ? { cap: numberIn("Cap", cap.trim() || "0"), denominator: denominator.trim() } : {};
       await write("ExperimentService/PutMetric", {
         environment: env,

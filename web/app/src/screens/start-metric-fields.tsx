@@ -4,7 +4,7 @@ import { capitalized, duration } from "../format";
 import { unitSymbol } from "../measurements";
 import { CheckField } from "../parts/choices";
 import { TextField } from "../parts/fields";
-import { canGuardRollout, hasLimit, isQuery, metricErrors, type MetricForm, withUnit } from "../plan-metric";
+import { canGuardRollout, eventSenders, hasLimit, isQuery, metricErrors, type MetricForm, withUnit } from "../plan-metric";
 import { differences } from "../plan-requests";
 import { displayName } from "../results";
 import type { Catalog } from "./start-data";
@@ -38,7 +38,7 @@ interface Props {
 }
 
 type TextName = "name" | "address" | "query" | "path" | "jsonPath" | "limit" | "failures" | "interval" | "event" | "window" | "minRequests";
-type ChoiceName = "source" | "stays" | "unit" | "cohorts" | "outcome" | "good";
+type ChoiceName = "source" | "stays" | "unit" | "cohorts" | "outcome" | "good" | "from";
 
 export function MetricFields({ form, catalog, change, showMissing, children }: Props) {
   const errors = metricErrors(form);
@@ -131,6 +131,7 @@ export function MetricFields({ form, catalog, change, showMissing, children }: P
               ["down", "Bad, such as an error"],
               ["up", "Good, such as a purchase"],
             ])}
+            {choice("from", "Sent by", eventSenders)}
             {text("window", "Window", { hint: "How long a user's events count. Each step lasts at least that long." })}
           </div>
         )}

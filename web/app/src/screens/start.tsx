@@ -47,6 +47,7 @@ import { isProtected, launchesNeedApproval } from "../write";
 import { PreviewedEffect } from "./effect";
 import { Frozen, useFreezes } from "./freeze";
 import { JsonField } from "./json-field";
+import { pageErrors } from "./known-metrics";
 import { moveEffectOf } from "./move-effect";
 import { type Catalog, createOutcomeMetrics, loadCatalog, queryRunner } from "./start-data";
 import { ChooseFlag, flagBlocker, StartFromFile } from "./start-flag";
@@ -177,7 +178,7 @@ function useTarget({ flag = {} }: FlagStateJson, draft: FormDraft<Input>): Targe
   return { target: { flag: key, controls, variant }, splitWeight, error, fields };
 }
 
-/** useCustomPlan returns the custom plan and its setter. It adds request health once the server reports that it would get data. */
+/** useCustomPlan returns the custom plan and its setter. It adds the built-in metrics once the server reports that they would get data. */
 function useCustomPlan(
   draft: FormDraft<Input>,
   { known, templates }: Catalog,
@@ -185,10 +186,15 @@ function useCustomPlan(
 ): [PlanForm, (form: PlanForm) => void] {
   const { custom, keepsMetrics } = draft.values;
   const requests = useMemo(() => known.filter((k) => k.metric.requests).map((k) => metricFormOf(k.metric)), [known]);
-  const isDecided =
-    keepsMetrics || custom.metrics.some((m) => m.provider === "requests") || templates.some((t) => t.default && t.metrics?.length);
+  const pages = useMemo(() => metricFormOf(pageErrors.metric), []);
+  const isDecided = keepsMetrics || templates.some((t) => t.default && t.metrics?.length);
+  const lacks = (provider: string) => !isDecided && !custom.metrics.some((m) => m.provider === provider);
+  const added = [
+    ...(lacks("requests") && expectsRequests(overview) ? requests : []),
+    ...(lacks("outcomes") && overview?.reportingPages?.length ? [pages] : []),
+  ];
   return [
-    !isDecided && expectsRequests(overview) ? { ...custom, metrics: [...requests, ...custom.metrics] } : custom,
+    added.length > 0 ? { ...custom, metrics: [...added, ...custom.metrics] } : custom,
     (form) => draft.update({ custom: form, keepsMetrics: keepsMetrics || Boolean(overview) }),
   ];
 }
@@ -243,7 +249,10 @@ function StartForm({ state, catalog, change }: { state: FlagStateJson; catalog: 
   const enable = needsEnabling(state.flag);
   const applications = useApplications(env, flagBlocker(state) || targetError ? undefined : target, enable);
   const known = useMemo(
-    () => catalog.known.map((k) => (k.metric.requests ? { ...k, origin: describeCounting(applications.data) ?? k.origin } : k)),
+    () => [
+      ...catalog.known.map((k) => (k.metric.requests ? { ...k, origin: describeCounting(applications.data) ?? k.origin } : k)),
+      ...(applications.data?.reportingPages?.length ? [pageErrors] : []),
+    ],
     [catalog, applications.data],
   );
   const [custom, setCustom] = useCustomPlan(draft, catalog, applications.data);
@@ -393,9 +402,10 @@ function StartForm({ state, catalog, change }: { state: FlagStateJson; catalog: 
                 showMissing={attempted}
               />
             )}
-            {applications.data && !expectsRequests(applications.data) && (
+            {applications.data && !expectsRequests(applications.data) && !applications.data.reportingPages?.length && (
               <p class="small muted">
                 Request health needs <a href={screen({ connect: target.flag })}>one line of middleware</a> in your application.
+                {state.flag?.clientVisible && " Pages need the browser SDK's option reportErrors instead."}
               </p>
             )}
             {applications.error && !splitError && !preview.error && !preview.pending && (

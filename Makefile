@@ -306,7 +306,7 @@ sdk-browser: build package-browser ## Lint the browser SDK, and test the packed 
 	cd sdk/browser && npm run lint && HOIST_BINARY=$(abspath $(BIN)) npm test
 
 .PHONY: page-rollouts
-page-rollouts: build package-browser ## Roll out broken and healthy features of React and Vue pages in Chromium; takes about five minutes
+page-rollouts: build package-browser ## Roll out broken and healthy features of React and Vue pages in Chromium; takes five to ten minutes
 	cd sdk/browser && HOIST_BINARY=$(abspath $(BIN)) node --test-reporter=spec test/rollouts.test.mjs
 
 # C1 and the serial collector start Maven in about half the time.

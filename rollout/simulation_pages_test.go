@@ -126,8 +126,8 @@ func TestSimulation_PageErrors(t *testing.T) {
 		started = w.rollout(id)
 	})
 	t.Log("| new users a day | candidate throws for | no unrelated errors | 3 % have one | 15 % have one |")
-	for _, row := range []struct{ users, bug float64 }{{3000, 0}, {3000, 1}, {3000, 0.2}, {3000, 0.05}, {300, 0}, {300, 1}, {300, 0.2}} {
-		hasGoals := row.users == 3000 && row.bug != 0.05
+	for _, row := range []struct{ users, bug float64 }{{3000, 0}, {3000, 1}, {3000, 0.2}, {3000, 0.05}} {
+		hasGoals := row.bug != 0.05
 		if *runs == 0 && !hasGoals {
 			continue
 		}

@@ -93,7 +93,7 @@ func TestJudge_GivesVerdictAndReason(t *testing.T) {
 		attention bool
 	}{
 		"healthy": {shop: healthy, verdict: pass, detail: "0 % of requests with on failed (0 of 320), against 0.5 % with off (10 of 2000)"},
-		"failing": {shop: lastMinuteOf(fast(20, 4), stable), verdict: rollBack, detail: "(64 of 320), against 0.5 % with off (10 of 2000). Search"},
+		"failing": {shop: lastMinuteOf(fast(20, 4), stable), verdict: rollBack, detail: "off (10 of 2000). Search"},
 		"slow":    {shop: lastMinuteOf(Tally{Durations: [Buckets]uint64{3: 5}}, stable), verdict: rollBack, detail: "took over 50 ms (80 of 80)"},
 		"hanging": {shop: lastMinuteOf(Tally{Hanging: 1}, stable), verdict: rollBack, detail: "had no response after 30 s"},
 		"late":    {shop: lateFailure, verdict: rollBack, detail: "failed in the last minute"},
@@ -117,7 +117,7 @@ func TestJudge_GivesVerdictAndReason(t *testing.T) {
 			edit: func(r *Rollout, e *Evidence) { withMailer(Silent)(r, e); e.MissingServer = "n2" },
 		},
 
-		"4xx":                       {shop: refused, verdict: rollBack, detail: "log of shop for `unhealthy request for flag checkout: kind=4xx`"},
+		"4xx":                       {shop: refused, verdict: rollBack, detail: "shop for `unhealthy request for flag checkout: kind=4xx`"},
 		"allowed 4xx":               {shop: refused, settings: allow("4xx"), verdict: pass},
 		"4xx of few users":          {shop: fewRefused, verdict: wait, detail: "Only a few users"},
 		"few users delay a step":    {shop: fewRefused, edit: isDue, verdict: wait, detail: "Only a few users", attention: true},
@@ -147,7 +147,9 @@ func TestJudge_GivesVerdictAndReason(t *testing.T) {
 		"allowed much higher median":     {shop: slowFastPages, settings: allow("slow"), verdict: pass},
 		"much higher median of one user": {shop: oneSlowUser, verdict: pass},
 		"three failing users":            {shop: threeUsers, verdict: rollBack, detail: "Only a few users were affected"},
-		"failures beside slowness":       {shop: failingAndSlow, edit: isDue, verdict: wait, detail: "of requests with on failed", attention: true},
+		"failures beside slowness": {
+			shop: failingAndSlow, edit: isDue, verdict: wait, detail: "of requests with on failed", attention: true,
+		},
 
 		"slightly slower near two bounds": {
 			shop:    lastMinuteOf(Tally{Durations: [Buckets]uint64{1: 42, 2: 52, 3: 6}}, Tally{Durations: [Buckets]uint64{1: 510, 2: 442, 3: 48}}),

@@ -116,7 +116,7 @@ describe("rollouts of pages", { concurrency: 4 }, () => {
     test(`${framework}: a healthy feature completes beside a failing script`, async (t) => {
       const { verdict } = await rollOut(t, framework, "healthy", 300);
       assert.equal(verdict, "completed");
-      assert.match(await hoist.cli(`rollout explain ${framework}-healthy`), /had a page error \([1-9]/);
+      assert.match(await hoist.cli(`rollout explain ${framework}-healthy`), /With a page error .*\([1-9]/);
     });
   }
 });

@@ -135,7 +135,7 @@ func (rollouts Rollouts) addOverview(
 	t, check := rollouts.readTraffic(ctx, env, r.Flag), requestCheckOf(c.Plan)
 	out.Overview = &hoistv1.RolloutOverview{
 		Steps: sentence.Steps(r) + t.estimateFirstWeight(r, check), Metrics: sentence.Metrics(c.Plan), Applications: t.describe(c.Plan),
-		CountingApplications: t.counting, OtherApplications: t.other, CountsRequests: t.countsRequests, ReportingPages: t.pages.reporting,
+		CountingApplications: t.counting, OtherApplications: t.other, CountsRequests: t.countsRequests,
 	}
 	if check != nil {
 		out.Overview.Metrics += requestCheckScope
@@ -152,8 +152,9 @@ func (rollouts Rollouts) addOverview(
 	warnIf(len(t.counting)+len(t.other)+len(t.possible)+len(t.starting)+len(t.ambiguous) == 0,
 		"no application has evaluated %s in %s in the last day; check the key and the environment, "+
 			"unless it was deployed in the last minute", r.Flag, env.Key())
-	warnIf(check == nil && c.Template != "" && t.countsRequests && (!t.pages.areAlone || !checksPages(c.Plan)), "template %s drops the request check of the built-in plan; "+
-		"to keep it, add `{name: requests, requests: {}}` to the template's background metrics", c.Template)
+	warnIf(check == nil && c.Template != "" && t.countsRequests && (!t.pages.areAlone || !checksPages(c.Plan)),
+		"template %s drops the request check of the built-in plan; "+
+			"to keep it, add `{name: requests, requests: {}}` to the template's background metrics", c.Template)
 	remedy := "add the SDK's middleware"
 	if t.pages.areAlone {
 		remedy = t.pages.advise()
@@ -253,7 +254,9 @@ func formatEstimate(d time.Duration) string {
 
 // unchecked returns the applications that evaluate the flag and count no requests, unless the plan checks their pages.
 func (t flagTraffic) unchecked(p *model.Plan) []string {
-	return slices.DeleteFunc(slices.Clone(t.other), func(name string) bool { return checksPages(p) && slices.Contains(t.pages.reporting, name) })
+	return slices.DeleteFunc(slices.Clone(t.other), func(name string) bool {
+		return checksPages(p) && slices.Contains(t.pages.reporting, name)
+	})
 }
 
 // describe names the applications of a flag in one line.

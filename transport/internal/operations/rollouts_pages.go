@@ -90,6 +90,9 @@ func checksPages(p *model.Plan) bool {
 
 // addToOverview adds what a rollout checks in pages, and how long that takes.
 func (t pageTraffic) addToOverview(r *model.Rollout, out *hoistv1.StartRolloutResponse) {
+	if t.isSupported {
+		out.Overview.ReportingPages = t.reporting
+	}
 	_, isBuiltIn := builtinplan.OptionsOf(r)
 	if !checksPages(r.Plan()) {
 		if len(t.reporting) > 0 && !r.Plan().Analysis.None && !isBuiltIn && len(r.Compared) == 0 {

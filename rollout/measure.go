@@ -13,8 +13,8 @@ import (
 	"time"
 
 	"github.com/hoistflags/hoist/fsm/model"
+	"github.com/hoistflags/hoist/internal/definitions/pageerrors"
 	"github.com/hoistflags/hoist/internal/format/reasons"
-	"github.com/hoistflags/hoist/internal/leader/pageerrors"
 	"github.com/hoistflags/hoist/internal/leader/querywindow"
 	"github.com/hoistflags/hoist/rollout/internal/condition"
 	"github.com/hoistflags/hoist/rollout/internal/safetext"

@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"github.com/hoistflags/hoist/fsm/model"
-	"github.com/hoistflags/hoist/internal/leader/pageerrors"
+	"github.com/hoistflags/hoist/internal/definitions/pageerrors"
 	"github.com/hoistflags/hoist/internal/replay/stateversion"
 	"github.com/hoistflags/hoist/rollout/experiment"
 	"github.com/hoistflags/hoist/rollout/internal/condition"

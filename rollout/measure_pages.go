@@ -7,9 +7,9 @@ import (
 	"time"
 
 	"github.com/hoistflags/hoist/fsm/model"
+	"github.com/hoistflags/hoist/internal/definitions/pageerrors"
 	"github.com/hoistflags/hoist/internal/format/metrictable"
 	"github.com/hoistflags/hoist/internal/leader/builtinplan"
-	"github.com/hoistflags/hoist/internal/leader/pageerrors"
 	"github.com/hoistflags/hoist/internal/leader/requesthealth"
 	"github.com/hoistflags/hoist/internal/replay/message"
 	"github.com/hoistflags/hoist/rollout/internal/safetext"

@@ -12,7 +12,7 @@ import (
 	"github.com/stretchr/testify/assert"
 
 	"github.com/hoistflags/hoist/fsm/model"
-	"github.com/hoistflags/hoist/internal/leader/pageerrors"
+	"github.com/hoistflags/hoist/internal/definitions/pageerrors"
 	"github.com/hoistflags/hoist/rollout"
 	"github.com/hoistflags/hoist/rollout/experiment"
 	"github.com/hoistflags/hoist/rollout/internal/sequential"

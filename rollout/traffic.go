@@ -11,7 +11,7 @@ import (
 
 	"github.com/hoistflags/hoist/fsm"
 	"github.com/hoistflags/hoist/fsm/model"
-	"github.com/hoistflags/hoist/internal/leader/pageerrors"
+	"github.com/hoistflags/hoist/internal/definitions/pageerrors"
 	"github.com/hoistflags/hoist/rollout/internal/condition"
 	"github.com/hoistflags/hoist/rollout/internal/proposal"
 )

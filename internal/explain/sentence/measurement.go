@@ -9,7 +9,7 @@ import (
 	"strings"
 
 	"github.com/hoistflags/hoist/fsm/model"
-	"github.com/hoistflags/hoist/internal/leader/pageerrors"
+	"github.com/hoistflags/hoist/internal/definitions/pageerrors"
 )
 
 var (

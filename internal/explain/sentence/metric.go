@@ -7,8 +7,8 @@ import (
 	"strings"
 
 	"github.com/hoistflags/hoist/fsm/model"
+	"github.com/hoistflags/hoist/internal/definitions/pageerrors"
 	"github.com/hoistflags/hoist/internal/format/reasons"
-	"github.com/hoistflags/hoist/internal/leader/pageerrors"
 )
 
 // metric is a deciding metric with its state. Dry-run metrics are never described.

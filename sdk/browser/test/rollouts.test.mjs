@@ -71,7 +71,7 @@ async function visit(settings, users) {
   return profile;
 }
 
-async function rollOut(t, framework, health, users) {
+async function rollOut(t, framework, health) {
   const flag = `${framework}-${health}`;
   const settings = { framework, flag, addr: framework === "vue" ? edge.addr : hoist.addr };
   await hoist.cli(`flag create ${flag} --default off --enabled --client-visible`);
@@ -81,18 +81,17 @@ async function rollOut(t, framework, health, users) {
     return (await hoist.cli(`${start} --dry-run`).catch(({ stderr }) => stderr)).includes("page-errors;") || void (await sleep(3000));
   });
   await hoist.cli(start);
-  const names = Array.from({ length: users }, (_, i) => `${flag}-${i}`); // a user's errors count for all rollouts
-  const profile = await visit(settings, names);
-  t.after(() => profile.close());
-  const { stdout, stderr } = await hoist.cli(`rollout status ${flag} --wait --timeout 6m`).then(
-    (stdout) => ({ stdout }),
-    (error) => error,
-  );
-  t.diagnostic(stderr ?? stdout);
-  return JSON.parse(stdout);
+  // How many users a verdict needs depends on which variant the noisy ones get, so new users arrive until the rollout ends.
+  for (let batch = 0; !t.signal.aborted; batch++) {
+    const users = Array.from({ length: 20 }, (_, i) => `${flag}-${20 * batch + i}`); // a user's errors count for all rollouts
+    await (await visit(settings, users)).close();
+    const stdout = await hoist.cli(`rollout status ${flag} --wait --timeout 10s`).catch((error) => error.stdout);
+    const record = JSON.parse(stdout || "{}");
+    if (["completed", "rolled_back"].includes(record.verdict)) return record;
+  }
 }
 
-describe("rollouts of pages", { concurrency: 4 }, () => {
+describe("rollouts of pages", { concurrency: 4, timeout: 30 * 60_000 }, () => {
   before(async () => {
     [site, hoist, browser] = await Promise.all([listen(servePage), startHoist([]), launchBrowser(), install("vue")]);
     token = await hoist.cli(`token create --kind client --origin http://shop.test:${site.port}`);
@@ -109,12 +108,12 @@ describe("rollouts of pages", { concurrency: 4 }, () => {
 
   for (const framework of Object.keys(sources)) {
     test(`${framework}: a feature that throws rolls back`, async (t) => {
-      const { cause } = await rollOut(t, framework, "broken", 70);
+      const { cause } = await rollOut(t, framework, "broken");
       assert.match(cause, /100 % of users with on had a page error/);
     });
 
     test(`${framework}: a healthy feature completes beside a failing script`, async (t) => {
-      const { verdict } = await rollOut(t, framework, "healthy", 300);
+      const { verdict } = await rollOut(t, framework, "healthy");
       assert.equal(verdict, "completed");
       assert.match(await hoist.cli(`rollout explain ${framework}-healthy`), /With a page error .*\([1-9]/);
     });

@@ -33,7 +33,11 @@ func (s *simulatedShop) visitPages(users, failEvery int) {
 		units := map[string]string{"targetingKey": fmt.Sprint("user-", i)}
 		result := live.Snapshot().Evaluate("checkout", evaluator.NewContext(units["targetingKey"]))
 		events.Exposures = append(events.Exposures, collector.Exposure{
-			Flag: "checkout", Variant: result.Variant, Label: result.Label, Units: units, Attributes: map[string]string{"hoist.errors": "true"},
+			Flag:       "checkout",
+			Variant:    result.Variant,
+			Label:      result.Label,
+			Units:      units,
+			Attributes: map[string]string{"hoist.errors": "true"},
 		})
 		if result.Variant == "on" {
 			if withCandidate++; failEvery > 0 && withCandidate%failEvery == 0 {

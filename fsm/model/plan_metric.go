@@ -110,8 +110,11 @@ func (c *planChecker) checkOutcomes(at string, m *Metric) {
 	if m.Outcomes.Metric != rolloutrule.PageErrorsKey {
 		c.checkKey(at+"/outcomes/metric", m.Outcomes.Metric)
 		if c.plan.UsesMetric(rolloutrule.PageErrorsKey) {
-			c.add(at+"/outcomes/metric", "plan.outcomes",
-				"a plan with hoist:page-errors counts only the users of pages that report errors, so it cannot compare other events; remove one")
+			c.add(
+				at+"/outcomes/metric",
+				"plan.outcomes",
+				"a plan with hoist:page-errors counts only the users of pages that report errors, so it cannot compare other events; remove one",
+			)
 		}
 	}
 	compares := slices.ContainsFunc(c.plan.ExpandedSteps(), func(s Step) bool {

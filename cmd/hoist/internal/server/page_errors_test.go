@@ -115,7 +115,11 @@ func TestRolloutStart_ChoosesMetricsByTheFlagsApplications(t *testing.T) {
 		s.visit(1, false)
 		require.Contains(t, c.mustRun("rollout start checkout"), "is already running with this plan")
 		c.mustRun("rollout abort checkout")
-		require.Regexp(t, `metrics: +requests, page-errors; .*--allow page-errors omits it\n`, c.mustRun("rollout start checkout --dry-run"))
+		require.Regexp(
+			t,
+			`metrics: +requests, page-errors; .*--allow page-errors omits it\n`,
+			c.mustRun("rollout start checkout --dry-run"),
+		)
 		require.NotContains(t, c.mustRun("rollout start checkout --dry-run"), "warning: metric")
 		for _, options := range []string{"--allow page-errors", "--steps 100"} {
 			require.Regexp(t, `metrics: +requests; `, c.mustRun("rollout start checkout --dry-run "+options))
@@ -126,7 +130,11 @@ func TestRolloutStart_ChoosesMetricsByTheFlagsApplications(t *testing.T) {
 			return "template put pages -f " + writeTempFile(t, "t.yaml", `{generate: {list: [50, 100], hold: 1m}, analysis: {background: {
 			  metrics: [{name: page-errors, interval: 10s, outcomes: {metric: "hoist:page-errors"}}`+more+`]}}}`)
 		}
-		require.Contains(t, c.run(template(", {name: sales, interval: 10s, outcomes: {metric: sales}}")).Stderr, "cannot compare other events")
+		require.Contains(
+			t,
+			c.run(template(", {name: sales, interval: 10s, outcomes: {metric: sales}}")).Stderr,
+			"cannot compare other events",
+		)
 		c.mustRun(template(""))
 		require.Contains(t, c.mustRun("rollout start checkout --template pages"), "site (page errors checked)")
 	})

@@ -97,10 +97,8 @@ func (e *Environment) mergeCommands(stateVersion int, c *Change, resolved []stri
 		}
 	}
 	m.conflicts = append(m.conflicts, e.missedEnds(c, m.commands)...)
-	if overtaken := e.overtakenRaises(stateVersion, c, m.commands, resolved); len(overtaken) > 0 {
-		m.conflicts = append(overtaken, slices.DeleteFunc(m.conflicts, func(x conflict) bool {
-			return x.isOneValue && slices.ContainsFunc(overtaken, func(raise conflict) bool { return raise.command == x.command })
-		})...)
+	if overtaken := e.overtakenParts(c, m.commands, resolved); len(overtaken) > 0 {
+		e.settleOvertaken(stateVersion, c, m, overtaken)
 	} else if len(m.conflicts) > 0 && e.OnlyReducesExposure(m.commands) {
 		m.conflicts = nil
 	}

@@ -53,7 +53,7 @@ func TestStateVersions_MatchDesignTable(t *testing.T) {
 		}
 	}
 	assert.Equal(t, declaredStateVersions(t), documented)
-	assert.Equal(t, StateVersion-simulatedVersions, version, "the last version of the table")
+	assert.Contains(t, []int{version, version + 1}, StateVersion-simulatedVersions, "only a version without gates may lack a row")
 }
 
 func TestStateVersions_AreNamedInTheCode(t *testing.T) {

@@ -30,6 +30,8 @@ type OpenChange struct {
 	Commands []Command `json:"-"`
 
 	Record *drift.Record `json:"record,omitzero"` // see Batch.Record
+
+	Directions string `json:"directions,omitempty"` // see Change.Directions; the server sets it
 }
 
 var openChangeDescriptor = commandDescriptor{
@@ -46,12 +48,13 @@ func (c OpenChange) target() model.Target            { return c.Target(model.Obj
 func (c OpenChange) nestedCommands(*State) []Command { return c.Commands }
 func (c OpenChange) minStateVersion() int {
 	return max(minVersionForFilesInChange(c.Files), minVersionForNested(c.Commands), minVersionForStartTime(c.StartAt != 0),
-		minVersionForNamed(c.Named), minVersionForShown(c.Shown), minVersionForRecord(c.Record), minVersionForDirect(c.Direct))
+		minVersionForNamed(c.Named), minVersionForShown(c.Shown), minVersionForRecord(c.Record), minVersionForDirect(c.Direct),
+		minVersionForDirection(c.Directions != ""))
 }
 
 func (c OpenChange) apply(d *draft) error {
 	m, err := newChange(d, c, &Change{Kind: ChangeEdit, Title: c.Title, Notes: cmp.Or(c.Notes, d.notesWithComment("")),
-		Author: d.proposal.Actor, Base: d.state.index, Files: c.Files, Named: c.Named, Direct: c.Direct})
+		Author: d.proposal.Actor, Base: d.state.index, Files: c.Files, Named: c.Named, Direct: c.Direct, Directions: c.Directions})
 	if err != nil {
 		return err
 	}
@@ -82,7 +85,7 @@ func (c OpenChange) check() evaluator.Problems {
 		problems = append(problems, problem("/title", "command.required", "a title is required: describe the change in a few words")...)
 	}
 	return slices.Concat(problems, checkStartTime(c.StartAt), checkNamed(c.Named), checkShown(c.Shown), checkFileRecord(c.Record),
-		checkChangeCommands(c.Scope, c.Commands))
+		checkDirection("/directions", c.Directions), checkChangeCommands(c.Scope, c.Commands))
 }
 
 // EditChange replaces the commands of a change request. It discards the approvals, which were given for a different diff.
@@ -99,6 +102,8 @@ type EditChange struct {
 	Commands []Command `json:"-"`
 
 	Record *drift.Record `json:"record,omitzero"` // see Batch.Record
+
+	Directions string `json:"directions,omitempty"` // see Change.Directions; the server sets it
 }
 
 var editChangeDescriptor = commandDescriptor{
@@ -115,7 +120,7 @@ func (c EditChange) target() model.Target            { return c.Target(model.Obj
 func (c EditChange) nestedCommands(*State) []Command { return c.Commands }
 func (c EditChange) minStateVersion() int {
 	return max(minVersionForFilesInChange(c.Files), minVersionForNested(c.Commands), minVersionForStartTime(c.StartAt != nil),
-		minVersionForNamed(c.Named), minVersionForShown(c.Shown), minVersionForRecord(c.Record))
+		minVersionForNamed(c.Named), minVersionForShown(c.Shown), minVersionForRecord(c.Record), minVersionForDirection(c.Directions != ""))
 }
 
 func (c EditChange) apply(d *draft) error {
@@ -127,7 +132,7 @@ func (c EditChange) apply(d *draft) error {
 		return err
 	}
 	m.change.Title, m.change.Notes = cmp.Or(c.Title, m.previous.Title), cmp.Or(c.Notes, d.notesWithComment(m.previous.Notes))
-	m.change.Files, m.change.Named = c.Files, c.Named
+	m.change.Files, m.change.Named, m.change.Directions, m.change.Notice = c.Files, c.Named, c.Directions, ""
 	m.change.StartAt, m.change.NotBefore = m.change.StartTime(), 0
 	if c.StartAt != nil {
 		if err := m.setStartTime(*c.StartAt); err != nil {
@@ -152,7 +157,7 @@ func (c EditChange) check() evaluator.Problems {
 		problems = append(problems, checkStartTime(*c.StartAt)...)
 	}
 	return slices.Concat(problems, checkKey("/id", c.ID), checkNamed(c.Named), checkShown(c.Shown), checkFileRecord(c.Record),
-		checkChangeCommands(c.Scope, c.Commands))
+		checkDirection("/directions", c.Directions), checkChangeCommands(c.Scope, c.Commands))
 }
 
 // TransitionChange performs an action on a change request, such as approving it. Hash, if set, identifies the diff that the caller

@@ -435,6 +435,8 @@ func (ct *changeTransition) apply() error {
 	if ct.action == ChangeActionDue {
 		ct.draft.dueChange = ct.previous
 	}
+	ct.change.Notice = ct.planVerdict().Notice
+	ct.reason = cmp.Or(ct.reason, ct.change.Notice)
 	ct.tagAuditEvents()
 	ct.recordOrigin()
 	var err error

@@ -75,6 +75,8 @@ func (n *node) apply(p *fsm.Proposal) fsm.Outcome {
 		if e, c, ok := n.store.State().Change(action.Tenant, action.ID); ok {
 			p.Verdict = n.store.State().MergeVerdict(e, c, action)
 		}
+	} else if p.Verdict == nil {
+		p.Verdict = n.store.State().ScheduleVerdict(p.Command)
 	}
 	e := fsm.Entry{Index: n.store.State().Index() + 1, Term: n.term, Data: p.Encode()}
 	n.log = append(n.log, e)

@@ -2,6 +2,7 @@ package fsm
 
 import (
 	"bytes"
+	"fmt"
 	"slices"
 	"strings"
 
@@ -12,6 +13,7 @@ import (
 	"github.com/hoistflags/hoist/internal/definitions/direction"
 	"github.com/hoistflags/hoist/internal/definitions/merge"
 	"github.com/hoistflags/hoist/internal/replay/flagrule"
+	"github.com/hoistflags/hoist/internal/replay/stateversion"
 	"github.com/hoistflags/hoist/internal/replay/verdict"
 )
 
@@ -30,7 +32,8 @@ func (c *Change) PlansRaise(e *Environment) bool {
 	if !c.merges() {
 		return false
 	}
-	raises := slices.DeleteFunc(e.plannedParts(c), func(p plannedPart) bool {
+	parts, _ := e.plannedParts(c) // an error is a conflict of the request
+	raises := slices.DeleteFunc(parts, func(p plannedPart) bool {
 		off := c.Commands()[p.command].(PutFlag).Flag.Off
 		return slices.ContainsFunc(p.moves, func(m direction.Move) bool { return m.To == off })
 	})
@@ -48,23 +51,85 @@ func (c *Change) PlansRaise(e *Environment) bool {
 	})
 }
 
+// PlanDirections returns the value of Directions for a request that has just got its content. forecast returns an environment that has a
+// flag as it will be when the request starts, or nil if that is not known.
+func (c *Change) PlanDirections(e *Environment, forecast func(key string) *Environment) string {
+	plan := direction.Plan{}
+	for _, command := range c.Commands() {
+		put, ok := command.(PutFlag)
+		if !ok {
+			continue
+		}
+		base, then := e.flagAsOf(put.Flag.Key, c.Base), forecast(put.Flag.Key)
+		if base == nil || then == nil || then.storedFlag(base.Key) == nil {
+			continue
+		}
+		before, after := then.storedFlag(base.Key), c.withSwitches(put)
+		enables := after.Enabled && !base.Enabled
+		if after.Enabled == base.Enabled {
+			after.Enabled = before.Enabled
+		}
+		for _, target := range direction.Targets(after) {
+			isChanged := !sameEncoding(model.ServeAt(base, target), model.ServeAt(after.WithRanges(base), target))
+			if isChanged || enables || namesServe(c.namedPaths(nodeOf(put)), target) {
+				plan.Add(before, after, target)
+			}
+		}
+	}
+	return plan.Encode()
+}
+
+// namesServe reports whether some paths of package merge include what a default or rule serves.
+func namesServe(paths []string, target string) bool {
+	return len(merge.Unresolved([]merge.Conflict{{Path: servePath(target)}}, paths)) == 0
+}
+
 // plannedParts returns the defaults and rules of a request that have a direction.
-func (e *Environment) plannedParts(c *Change) (parts []plannedPart) {
+func (e *Environment) plannedParts(c *Change) (parts []plannedPart, err error) {
+	plan := direction.Plan{}
+	if c.Directions != "" {
+		if plan, err = direction.Decode(c.Directions); err != nil {
+			return nil, err
+		}
+	}
 	for i, command := range c.Commands() {
 		put, ok := command.(PutFlag)
 		if !ok {
 			continue
 		}
 		written := c.withSwitches(put)
-		for _, target := range e.inferredRaises(c, written) {
-			parts = append(parts, plannedPart{i, target, direction.Moves(e.flagAsOf(written.Key, c.Base), written, target)})
+		if c.Directions != "" {
+			e.addEarlierSteps(plan, c, written)
+		} else {
+			for _, target := range e.inferredRaises(c, written) {
+				plan.Add(e.flagAsOf(written.Key, c.Base), written, target)
+			}
+		}
+		for _, target := range direction.Targets(written) {
+			if moves := plan[written.Key][target]; len(moves) > 0 {
+				parts = append(parts, plannedPart{i, target, moves})
+			}
 		}
 	}
-	return parts
+	return parts, nil
 }
 
-// inferredRaises returns the defaults and rules of a flag that a request gives to more users than its base does, unless anything suggests
-// that they were meant as reductions.
+// addEarlierSteps adds to each direction of a flag the moves from the last planned step that has set the same default or rule.
+func (e *Environment) addEarlierSteps(plan direction.Plan, c *Change, written *evaluator.Flag) {
+	if len(plan[written.Key]) == 0 {
+		return
+	}
+	steps := e.earlierSteps(c, written.Key)
+	slices.Reverse(steps)
+	for target := range plan[written.Key] {
+		if at := slices.IndexFunc(steps, func(step definitionChange) bool { return step.sets(target) }); at >= 0 {
+			plan.Add(model.WithServe(written, target, direction.ServeAt(steps[at].after, target)), written, target)
+		}
+	}
+}
+
+// inferredRaises stands in for Directions in a request that has none. It returns the defaults and rules of a flag that the request gives
+// to more users than its base does, unless anything suggests that they were meant as reductions.
 func (e *Environment) inferredRaises(c *Change, written *evaluator.Flag) (targets []string) {
 	base := e.flagAsOf(written.Key, c.Base)
 	if base == nil || base.Enabled && !written.Enabled {
@@ -140,20 +205,62 @@ func hasRemovals(rows, key string) bool {
 	return json.Unmarshal([]byte(rows), &record) == nil && slices.Contains(record.Removals, flagRows{key})
 }
 
-// overtakenParts returns the parts of a request that its merged commands would run in the opposite direction.
-func (e *Environment) overtakenParts(c *Change, merged []Command, resolved []string) []plannedPart {
+// overtakenParts returns the parts of a request that its merged commands would run in the opposite direction. Until the request is due,
+// it omits the flags that are unchanged, and those that an earlier step is going to change.
+func (e *Environment) overtakenParts(c *Change, merged []Command, resolved []string, isDue bool) ([]plannedPart, error) {
 	isEdited := func(command Command) bool {
-		return command.Verb() == verbPutFlag && e.lastWriteOf(nodeOf(command)) > c.Base
+		return command.Verb() == verbPutFlag && (isDue && c.Directions != "" || e.lastWriteOf(nodeOf(command)) > c.Base)
 	}
 	if !slices.ContainsFunc(merged, isEdited) {
-		return nil
+		return nil, nil
 	}
-	return slices.DeleteFunc(e.plannedParts(c), func(p plannedPart) bool {
+	parts, err := e.plannedParts(c)
+	return slices.DeleteFunc(parts, func(p plannedPart) bool {
 		put := merged[p.command].(PutFlag)
-		stored := e.storedFlag(put.Flag.Key)
-		return stored == nil || len(merge.Unresolved([]merge.Conflict{{Path: servePath(p.rolloutTarget)}},
-			merge.PathsOf(resolved, nodeOf(put)))) == 0 || !direction.IsOvertaken(p.moves, stored, c.withSwitches(put), p.rolloutTarget)
-	})
+		return !isEdited(put) || namesServe(merge.PathsOf(resolved, nodeOf(put)), p.rolloutTarget) || !e.reverses(c, put, p) ||
+			!isDue && c.Directions != "" && e.awaitsEarlierStep(c, put.Flag.Key, p.rolloutTarget)
+	}), err
+}
+
+// reverses reports whether a command of a request would now run one of its parts in the opposite direction.
+func (e *Environment) reverses(c *Change, put PutFlag, p plannedPart) bool {
+	stored := e.storedFlag(put.Flag.Key)
+	return stored != nil && direction.IsOvertaken(p.moves, stored, c.withSwitches(put), p.rolloutTarget)
+}
+
+// awaitsEarlierStep reports whether a step that is not overtaken itself may change a default or rule before a request starts.
+func (e *Environment) awaitsEarlierStep(c *Change, key, target string) bool {
+	node := nodeName(model.ObjectFlag, key)
+	isEarlierRun := func(x model.Override) bool {
+		if x.Schedule == nil || !x.Schedule.Land || x.Seat != target || x.Done() || x.Schedule.Start > model.Instant(c.StartTime()) {
+			return false
+		}
+		skipped, _ := e.forecastSchedule(x)
+		return skipped == ""
+	}
+	isEarlierChange := func(other *Change) bool {
+		if other.ID == c.ID || other.Status != ChangeScheduled || other.NotBefore > c.StartTime() ||
+			other.Footprint == nil || !hasNode(other.Footprint.Writes, node) {
+			return false
+		}
+		parts, _ := e.plannedParts(other) // an error is a conflict of that request
+		return !slices.ContainsFunc(parts, func(p plannedPart) bool {
+			put := other.Commands()[p.command].(PutFlag)
+			return put.Flag.Key == key && p.rolloutTarget == target && e.reverses(other, put, p)
+		})
+	}
+	return slices.ContainsFunc(e.Overrides(key), isEarlierRun) || slices.ContainsFunc(e.changesConcerning(node), isEarlierChange)
+}
+
+// overtakenNotice returns the notice of a merged request for its verdict. A scheduled request announces its conflicts in another way.
+func (s *State) overtakenNotice(c *Change) string {
+	if s.version < stateversion.PlannedDirections {
+		return ""
+	}
+	if c.merge == nil || len(c.merge.conflicts) > 0 && c.Status == ChangeScheduled {
+		return ""
+	}
+	return truncateText(c.merge.notice, maxReason)
 }
 
 // storedFlag returns the definition of a flag, or nil.
@@ -192,21 +299,27 @@ func withoutParts(commands []Command, parts []plannedPart, current func(key stri
 // settleOvertaken leaves the overtaken parts out of a merge if the rest only reduces exposure, and otherwise adds a conflict for each.
 func (e *Environment) settleOvertaken(stateVersion int, c *Change, m *mergeResult, overtaken []plannedPart) {
 	commands, rest := withoutParts(m.commands, overtaken, e.storedFlag)
+	var found []conflict
+	var names []string
+	for _, p := range overtaken {
+		put, value := m.commands[p.command].(PutFlag), merge.Conflict{Path: servePath(p.rolloutTarget)}
+		reason := verbatim("the request " + direction.Reversal(e.storedFlag(put.Flag.Key), put.Flag, p.rolloutTarget))
+		x := conflict{command: p.command, summary: textf("flag %q: %s", put.Flag.Key, reason), isInContent: true}
+		if e.lastWriteOf(nodeOf(put)) > c.Base {
+			x = e.itemConflict(stateVersion, c, p.command, reason, value)
+		}
+		x.isOneValue = value.CanBeNamed()
+		found, names = append(found, x), append(names, fmt.Sprintf("the %s of flag %q", p.rolloutTarget, put.Flag.Key))
+	}
+	m.notice = "its change to " + strings.Join(names, " and ") + " is overtaken"
 	if e.OnlyReducesExposure(rest) {
-		m.commands, m.conflicts = commands, nil
+		m.commands, m.conflicts, m.notice = commands, nil, m.notice+", so only the rest of the request runs"
 		for _, p := range overtaken {
 			m.nodes[nodeOf(commands[p.command])] = true
 		}
 		return
 	}
-	var found []conflict
-	for _, p := range overtaken {
-		value := merge.Conflict{Path: servePath(p.rolloutTarget)}
-		x := e.itemConflict(stateVersion, c, p.command,
-			textf("the request was planned as a raise of the %s, but would now take the feature from users", p.rolloutTarget), value)
-		x.isOneValue = value.CanBeNamed()
-		found = append(found, x)
-	}
+	m.notice += ", so the request cannot be applied"
 	m.conflicts = append(found, slices.DeleteFunc(m.conflicts, func(x conflict) bool {
 		return x.isOneValue && slices.ContainsFunc(overtaken, func(p plannedPart) bool { return p.command == x.command })
 	})...)

@@ -44,7 +44,7 @@ func (c *Change) With(e *Environment, more Command) (Batch, error) {
 		own.detail = &changeDetail{commands: slices.Concat(kept, slices.DeleteFunc(slices.Clone(added), func(a Command) bool {
 			return !continues(a)
 		}))}
-		own.merge, checked = e.mergeCommands(StateVersion, &own, resolved), &own
+		own.merge, checked = e.mergeCommands(StateVersion, &own, resolved, false), &own
 		merged := own.merge.commands[len(kept):]
 		kept = slices.Clone(own.merge.commands[:len(kept)])
 		for i, a := range added {

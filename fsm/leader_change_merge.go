@@ -19,12 +19,15 @@ import (
 // because the result of a merge may change between releases. Apply takes that result from the entry instead; see change_verdict.go.
 
 // withMerge returns a private copy of a request that has its merged commands and its conflicts, or c itself if it is not merged.
-func (s *State) withMerge(e *Environment, c *Change) *Change {
+func (s *State) withMerge(e *Environment, c *Change) *Change { return s.mergeAt(e, c, false) }
+
+// mergeAt is withMerge. isDue is set if no further planned step runs before the request.
+func (s *State) mergeAt(e *Environment, c *Change, isDue bool) *Change {
 	if !c.merges() || c.merge != nil {
 		return c
 	}
 	own := *c
-	own.merge = e.mergeCommands(s.version, c, nil)
+	own.merge = e.mergeCommands(s.version, c, nil, isDue)
 	m, size := own.merge, 0
 	m.conflicts = append(m.conflicts, s.revivalConflicts(e, &own)...)
 	m.conflictsWithSchedule = func(x *model.Schedule) bool { return own.setsScheduledPart(e, x) }
@@ -68,8 +71,8 @@ func (e *Environment) shortened(c Command) Command {
 }
 
 // mergeCommands merges each command of a request with the later writes to its item. A request that only reduces exposure has no conflicts,
-// unless it was planned as a raise. Neither have the paths in resolved, which have the format of Change.Named.
-func (e *Environment) mergeCommands(stateVersion int, c *Change, resolved []string) *mergeResult {
+// unless it is overtaken. Neither have the paths in resolved, which have the format of Change.Named.
+func (e *Environment) mergeCommands(stateVersion int, c *Change, resolved []string, isDue bool) *mergeResult {
 	m := &mergeResult{commands: slices.Clone(c.Commands()), nodes: map[string]bool{}}
 	m.conflicts = slices.DeleteFunc(e.conflictsWithoutMerge(stateVersion, c), func(x conflict) bool {
 		return x.values != nil && e.isDecidedByMerge(m.commands[x.command]) // the merge decides instead
@@ -97,7 +100,9 @@ func (e *Environment) mergeCommands(stateVersion int, c *Change, resolved []stri
 		}
 	}
 	m.conflicts = append(m.conflicts, e.missedEnds(c, m.commands)...)
-	if overtaken := e.overtakenParts(c, m.commands, resolved); len(overtaken) > 0 {
+	if overtaken, err := e.overtakenParts(c, m.commands, resolved, isDue); err != nil {
+		m.conflicts = append(m.conflicts, conflict{summary: verbatim(err.Error()), isInContent: true})
+	} else if len(overtaken) > 0 {
 		e.settleOvertaken(stateVersion, c, m, overtaken)
 	} else if len(m.conflicts) > 0 && e.OnlyReducesExposure(m.commands) {
 		m.conflicts = nil

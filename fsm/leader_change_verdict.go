@@ -30,8 +30,9 @@ func (s *State) MergeVerdict(e *Environment, c *Change, action TransitionChange)
 	if !c.Open() || !slices.Contains(checked, action.Move) || allKillFlags(c.Commands()) {
 		return nil
 	}
-	c = s.withMerge(e, c)
+	c = s.mergeAt(e, c, action.Move == ChangeActionDue)
 	v := s.verdictOn(c)
+	v.Notice = s.overtakenNotice(c)
 	if action.Move == ChangeActionSchedule && len(v.Conflicts) == 0 {
 		trial := s.trialTransition(e, c, c.Author, 0)
 		trial.setScheduled(action.At) // which gives a promotion its footprint

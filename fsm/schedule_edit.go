@@ -68,7 +68,9 @@ func (d scheduleDraft) add(c PutSchedule, t *itemEdit) error {
 			d.env.withHandoverAdvice(x,
 				textf("%[3]s controls the %[1]s of flag %[2]q already", rolloutTargetMessage(s.RolloutTarget()), s.Flag, x.Owner)))
 	}
-	progress.IsRaise = !continues && d.plansRaise(t, &s)
+	if !continues {
+		progress.Direction, progress.IsRaise = c.Direction, c.Direction == "" && d.plansRaise(t, &s)
+	}
 	// A target has one end date, so a new one replaces it.
 	list := slices.DeleteFunc(slices.Clone(t.overrides),
 		func(x model.Override) bool { return flagrule.EndsTarget(&s) && x.Seat == s.RolloutTarget() })
@@ -275,7 +277,7 @@ func (d scheduleDraft) find(c Command, flag, rule, id string) (*itemEdit, int, e
 }
 
 // setPaused pauses or resumes a schedule. A resumed schedule catches up immediately unless the flag is frozen. A recurring one waits for
-// the leader to compute its times.
+// the leader to compute its times, and one with a direction for the leader's verdict.
 func (d scheduleDraft) setPaused(c SwitchSchedule) error {
 	t, at, err := d.find(c, c.Flag, c.Rule, c.ID)
 	if err != nil {
@@ -304,7 +306,7 @@ func (d scheduleDraft) setPaused(c SwitchSchedule) error {
 	list := slices.Clone(t.overrides)
 	list[at] = d.override(x.Schedule, p, x.By)
 	t.setOverrides(c, "", list)
-	if c.Running && d.env.FrozenFor(c.Flag) == nil && x.Schedule.Cron == "" {
+	if c.Running && d.env.FrozenFor(c.Flag) == nil && x.Schedule.Cron == "" && !awaitsVerdict(x) {
 		return d.advanceOneTime(t, at)
 	}
 	return nil

@@ -97,6 +97,7 @@ func isOvertakenRaise(f *evaluator.Flag, overrides []model.Override, x model.Ove
 
 // unmarkRaisesAfter follows a planned step of a default or rule. A later schedule that lowers its percentage may be meant to do that.
 func (d scheduleDraft) unmarkRaisesAfter(t *itemEdit, rolloutTarget string, planned evaluator.Serve) {
+	d.notePlannedStep(t, rolloutTarget, planned)
 	for i, x := range t.overrides {
 		if isPendingRaise(x) && x.Seat == rolloutTarget && !onlyRaises(x.Schedule, planned) {
 			p := *x.Progress
@@ -110,7 +111,7 @@ func (d scheduleDraft) unmarkRaisesAfter(t *itemEdit, rolloutTarget string, plan
 func (d scheduleDraft) unmarkRaisesAfterChange() {
 	for _, t := range d.edits {
 		for _, x := range t.overrides {
-			if !isPendingRaise(x) || !t.editsExistingFlag() {
+			if !isPendingRaise(x) && !awaitsVerdict(x) || x.Seat == model.TargetEnabled || !t.editsExistingFlag() {
 				continue
 			}
 			was, is := model.ServeAt(t.before.Flag(), x.Seat), model.ServeAt(t.flagDefinition(), x.Seat)

@@ -162,6 +162,7 @@ func buildSampleLog(t *testing.T) *node {
 	addSampleOutcomeRollout(n)
 	addSampleContinuedSplit(n)
 	addSampleRaises(n)
+	addSampleDirections(n)
 	addSampleDecision(n)
 	addSampleGates(n)
 	addSampleCounters(n)

@@ -30,7 +30,7 @@ type checkedEnvironment struct {
 	watcher changecheck.Watcher
 }
 
-// recheckChanges starts a round of checks if an environment with open requests has changed, and returns when to call it again.
+// recheckChanges starts a round of checks if an environment with open requests or schedules has changed, and returns when to call it again.
 func (s *session) recheckChanges(now time.Time, state *fsm.State) time.Time {
 	c := &s.changeChecker
 	if c.isRunning.Load() {
@@ -46,7 +46,7 @@ func (s *session) recheckChanges(now time.Time, state *fsm.State) time.Time {
 		if checked[at] = c.checked[at]; checked[at] == nil {
 			checked[at] = &checkedEnvironment{}
 		}
-		if checked[at].env != env && len(env.WatchedChanges()) > 0 {
+		if checked[at].env != env && len(env.WatchedChanges())+len(env.Scheduled()) > 0 {
 			changed = append(changed, env)
 		}
 	}
@@ -84,5 +84,28 @@ func (s *session) recheckEnvironment(now time.Time, state *fsm.State, env *fsm.E
 			}
 		}
 	}
+	if !s.recheckSchedules(env) {
+		result.env = nil
+	}
 	return result.env != nil
+}
+
+// recheckSchedules stores the new notice of each waiting schedule, and reports whether all proposals succeeded.
+func (s *session) recheckSchedules(env *fsm.Environment) (ok bool) {
+	ok = true
+	for _, x := range env.Scheduled() {
+		if x.Done() || env.ScheduleNotice(x) == x.Progress.Notice {
+			continue
+		}
+		recheck := fsm.AdvanceSchedule{
+			Scope: model.Scope{Tenant: env.Tenant(), Environment: env.Key()}, Flag: x.Flag, ID: x.Schedule.ID, Recheck: true}
+		if err := s.controller.propose(s.ctx, s.term, nil, recheck); err != nil {
+			ok = false
+			if !proposal.IsExpectedRejection(err) {
+				s.controller.Logger.Warn("the result of checking a schedule could not be recorded; it will be retried",
+					slog.String("flag", x.Flag), slog.String("environment", env.Key()), slog.Any("error", err))
+			}
+		}
+	}
+	return ok
 }

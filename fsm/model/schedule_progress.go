@@ -30,6 +30,11 @@ type Progress struct {
 	// Since state version 11.
 	Split   *evaluator.Split `json:"split,omitzero"`   // the split whose users its percentages keep, or nil; shared
 	IsRaise bool             `json:"isRaise,omitzero"` // it was created as a raise, and is skipped if it no longer is one
+
+	// Since state version 12. A one-time schedule with a Direction has no IsRaise.
+	Direction string           `json:"direction,omitempty"` // the moves that its author was shown; only the leader reads it
+	Follows   *evaluator.Serve `json:"follows,omitzero"`    // what the last planned step before it serves, or nil; shared
+	Notice    string           `json:"notice,omitempty"`    // the last announced reason why it does less than was shown
 }
 
 // Occurrence records one run of a schedule.

@@ -108,6 +108,9 @@ func encodeChange(v *operations.ChangeView, detail bool) *hoistv1.Change {
 	}
 	m := wire.EncodeChange(v.Environment, v.Change, detail)
 	m.Allowed, m.Blockers, m.CauseDetail = v.AllowedActions(), v.Blockers(), v.CauseDetail()
+	if len(m.GetBlockers()) == 0 {
+		m.Notice = v.Change.Notice
+	}
 	m.NeedsOperator, m.ReviewPermission = v.NeedsOperator(), v.ReviewPermission()
 	if detail {
 		m.DiffHash = v.ReviewHash()

@@ -176,6 +176,9 @@ func encodePromotion(v *operations.ChangeView, detail bool) *hoistv1.Promotion {
 	m := wire.EncodePromotion(v.State, v.Environment, v.Change, detail)
 	m.ReviewPermission = v.ReviewPermission()
 	m.Allowed, m.Blockers = v.AllowedActions(), v.Blockers()
+	if len(m.GetBlockers()) == 0 {
+		m.Notice = v.Change.Notice
+	}
 	if detail {
 		m.MissingTeams = v.MissingTeams()
 	}

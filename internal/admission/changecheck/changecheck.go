@@ -27,6 +27,9 @@ func Verdict(state *fsm.State, env *fsm.Environment, c *fsm.Change, action fsm.T
 	if v != nil {
 		checkMergedPatterns(state, v)
 		addCoverage(v, effect, c, action)
+		if action.Move == fsm.ChangeActionRecheck {
+			v.Notice = notice(state, effect, v)
+		}
 	}
 	return v
 }
@@ -48,7 +51,7 @@ func checkMergedPatterns(state *fsm.State, v *verdict.Change) {
 func VerdictOf(state *fsm.State, command []byte, now time.Time) *verdict.Change {
 	action, ok := fsm.DecodeChangeAction(command)
 	if !ok {
-		return nil
+		return state.ScheduleVerdict(command)
 	}
 	env, ok := state.Environment(action.Tenant, action.Environment)
 	if !ok {
@@ -77,7 +80,7 @@ func Submit(ctx context.Context, current func() *fsm.State, p *fsm.Proposal, sub
 			return err
 		}
 		own.Verdict = VerdictOf(state, own.Command, now)
-		if own.Verdict != nil {
+		if _, isAction := fsm.DecodeChangeAction(own.Command); isAction && own.Verdict != nil {
 			addPlanVerdict(ctx, state, &own, now)
 		}
 		err = state.SubmitValidated(&own, valueschema.Compiler(ctx), submit)

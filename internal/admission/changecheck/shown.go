@@ -49,11 +49,12 @@ func simulateValidated(ctx context.Context, state *fsm.State, p *fsm.Proposal) (
 	return after, receipt, err
 }
 
-// WithShownEffect gives a command that opens or edits a request the rows of its effect, and returns any other command unchanged. p is the
-// proposal that will carry the command. The rows stay empty if the request is large, or is going to be rejected.
+// WithShownEffect gives a command that opens or edits a request the rows of its effect and its directions, and each new one-time schedule
+// its direction. p is the proposal that will carry the command. The rows stay empty if the request is large, or is going to be rejected.
 //
 // Any server may call it. If its state lags, a read of the request returns a hash that identifies the newer effect.
 func WithShownEffect(ctx context.Context, state *fsm.State, p fsm.Proposal, cmd fsm.Command, now time.Time) fsm.Command {
+	cmd = withScheduleDirections(state, p.Actor, cmd, now)
 	rows, id := new(""), ""
 	var shown fsm.Command
 	var commands []fsm.Command
@@ -88,9 +89,21 @@ func WithShownEffect(ctx context.Context, state *fsm.State, p fsm.Proposal, cmd 
 		}
 		if ok && c.Shown != nil {
 			*rows = coverage.Of(after, env, c, now).Rows()
+			return withDirections(shown, requestDirections(after, env, c, now))
 		}
 	}
 	return shown
+}
+
+// withDirections sets the directions of a command that opens or edits a request.
+func withDirections(cmd fsm.Command, directions string) fsm.Command {
+	if edit, ok := cmd.(fsm.EditChange); ok {
+		edit.Directions = directions
+		return edit
+	}
+	open := cmd.(fsm.OpenChange)
+	open.Directions = directions
+	return open
 }
 
 // isLarge reports, without encoding them, whether commands are certain to exceed maxSharedEntryBytes.

@@ -22,8 +22,8 @@ type checkedState struct {
 	inputs   string
 }
 
-// Outdated yields the requests whose approvals no longer cover their effect, and those with a conflict or a weakened removal that was not
-// announced. It compares the effect of a request only if its inputs have changed since the last call.
+// Outdated yields the requests whose approvals no longer cover their effect, and those with a conflict, a weakened removal or a notice that
+// was not announced. It compares the effect of a request only if its inputs have changed since the last call.
 func (w *Watcher) Outdated(ctx context.Context, state *fsm.State, env *fsm.Environment, now time.Time) iter.Seq[*fsm.Change] {
 	return func(yield func(*fsm.Change) bool) {
 		earlier := w.covered
@@ -34,9 +34,9 @@ func (w *Watcher) Outdated(ctx context.Context, state *fsm.State, env *fsm.Envir
 			}
 			effect := coverage.Of(state, env, c, now)
 			isOutdated := hasUnannouncedConflict(state, env, c)
-			if !isOutdated && len(c.Approvals) > 0 && c.Shown != nil {
+			if !isOutdated && c.Shown != nil {
 				current := checkedState{c.Revision, effect.Inputs()}
-				if isOutdated = earlier[c.ID] != current && (effect.Uncovered() != "" || effect.Weakening() != nil); !isOutdated {
+				if isOutdated = earlier[c.ID] != current && hasUnannouncedEffect(state, env, c, effect); !isOutdated {
 					w.covered[c.ID] = current
 				}
 			}
@@ -80,6 +80,14 @@ func hasUnannouncedConflict(state *fsm.State, env *fsm.Environment, c *fsm.Chang
 	if c.Status != fsm.ChangeScheduled || c.Footprint == nil || c.Footprint.Blocked {
 		return false
 	}
-	v := state.MergeVerdict(env, c, fsm.TransitionChange{Move: fsm.ChangeActionDue})
+	v := state.MergeVerdict(env, c, fsm.TransitionChange{Move: fsm.ChangeActionRecheck})
 	return v != nil && len(v.Conflicts) > 0
+}
+
+func hasUnannouncedEffect(state *fsm.State, env *fsm.Environment, c *fsm.Change, effect *coverage.Effect) bool {
+	if len(c.Approvals) > 0 && (effect.Uncovered() != "" || effect.Weakening() != nil) {
+		return true
+	}
+	return c.Status != fsm.ChangePending && c.Status != fsm.ChangeValidated &&
+		c.Notice != notice(state, effect, state.MergeVerdict(env, c, fsm.TransitionChange{Move: fsm.ChangeActionRecheck}))
 }

@@ -63,7 +63,7 @@ func Of(state *fsm.State, command fsm.Command) Level {
 	case fsm.RecordOutcomes: // a rollout fails by the sum of all servers' outcomes, so no single report shows the failure
 		return urgentIf(c.Rollout != "", Supporting)
 	case fsm.AdvanceSchedule:
-		return urgentIf(takesFeatureAway(state, c), Supporting)
+		return urgentIf(!c.Recheck && takesFeatureAway(state, c), Supporting)
 	case fsm.ExpireKeys:
 		return urgentIf(endsTrial(state, c), Supporting)
 

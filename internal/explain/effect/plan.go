@@ -16,6 +16,7 @@ import (
 type FlagPlan struct {
 	Key         string
 	Timelines   [][]PlannedStage // the planned one, and those of addTimelines
+	HasRows     bool             // the request changes some user's result
 	Recurrences string           // identifies the recurring schedules of the timelines
 
 	// FollowsExpiry reports whether an expiry was the last write to the flag, or to an item that it depends on.
@@ -59,7 +60,7 @@ func Plan(state *fsm.State, before, after *fsm.Environment, request *fsm.Change,
 		} else if f.proposed == nil {
 			p.Timelines = [][]PlannedStage{{p.stageOf(f.present, before, after)}}
 		}
-		if p.hasRows {
+		if p.HasRows {
 			withRows++
 		}
 		if p.isPartial || withRows > maxListed {
@@ -73,8 +74,8 @@ func Plan(state *fsm.State, before, after *fsm.Environment, request *fsm.Change,
 // planner completes one FlagPlan.
 type planner struct {
 	FlagPlan
-	future             *future
-	hasRows, isPartial bool
+	future    *future
+	isPartial bool
 }
 
 // addTimelines adds the planned timeline, and one in which operators promote the rollouts that wait for them.
@@ -171,7 +172,7 @@ func (p *planner) stageOf(d *describer, before, after *fsm.Environment) PlannedS
 	s := PlannedStage{Stage: Stage{before.Snapshot(), after.Snapshot()}}
 	diff := d.comparison().compareFlag(p.Key, false)
 	claims := diff.claims()
-	p.hasRows, p.isPartial = p.hasRows || len(claims) > 0, p.isPartial || len(claims) > maxRows
+	p.HasRows, p.isPartial = p.HasRows || len(claims) > 0, p.isPartial || len(claims) > maxRows
 	for _, c := range claims {
 		if a, ok := diff.audienceOf(c); ok {
 			s.Audiences = append(s.Audiences, a)

@@ -193,4 +193,6 @@ const (
 const (
 	PageErrors   = 12 // the built-in outcome metric "hoist:page-errors"
 	EventOrigins = 12 // an outcome metric can count only the events of servers
+
+	PlannedDirections = 12 // one-time schedules and requests store their direction, and the leader's notice
 )

@@ -26,6 +26,10 @@ type Change struct {
 	// Since state version 8.
 	Extensions []Extension `json:"extensions,omitempty"` // for an action that schedules or applies the request
 	Weakening  *Weakening  `json:"weakening,omitzero"`   // for the action "recheck"
+
+	// Since state version 12. Notice states why the request or schedule does less than its author was shown. The verdict on a schedule has
+	// only this, Revision, and a conflict if its run is skipped.
+	Notice string `json:"notice,omitempty"`
 }
 
 // Extension is what the request of a verdict adds to the effect of another, scheduled request. Its approvals cover that addition.
@@ -51,6 +55,8 @@ type Shown struct {
 const (
 	// MaxRowsBytes limits the rows of an effect.
 	MaxRowsBytes = 24 << 10
+	// MaxDirectionBytes limits the directions of a planned step.
+	MaxDirectionBytes = 24 << 10
 	// DiffHashLength is the number of leading characters that identify the diff, in the hash that a reader of a request gets.
 	DiffHashLength = 32
 )

@@ -56,7 +56,7 @@ var severities = map[string]Severity{
 	"rollout.stalled": Warning, "rollout.frozen": Warning, "rollout.warning": Warning,
 	"rollout.overridden": Warning, "environment.reverted": Warning, "change.failed": Warning, "promotion.failed": Warning,
 	"change.approvals_reset": Warning, "promotion.approvals_reset": Warning, "change.blocked": Warning, "promotion.blocked": Warning,
-	"change.weakened": Warning, "promotion.weakened": Warning, eventSkipped: Warning,
+	"change.weakened": Warning, "promotion.weakened": Warning, eventSkipped: Warning, "schedule.weakened": Warning,
 	"environment.frozen": Warning, "flag.frozen": Warning, "tenant.frozen": Warning, "cluster.frozen": Warning,
 	"cluster.restored": Warning, "cluster.recovered": Warning,
 }
@@ -110,7 +110,7 @@ var rolloutEventTypes = []string{
 func eventTypes() []string {
 	types := slices.Concat(rolloutEventTypes, fsm.GuardNotificationKinds(), []string{"cluster.restored", "cluster.recovered", eventSkipped})
 	for _, verb := range append(fsm.Verbs(), "change.fail", "change.execute", "change.rollback-requested", "experiment.guardrail-failed",
-		"change.reset-approvals", "change.block", "change.weaken", "change."+partialApproval) {
+		"change.reset-approvals", "change.block", "change.weaken", "schedule.weaken", "change."+partialApproval) {
 		noun, does, _ := strings.Cut(verb, ".")
 		what, ok := eventActions[does]
 		if !ok || noun == "rollout" || noun == "batch" || slices.Contains(silentVerbs, verb) {
@@ -198,6 +198,9 @@ func eventsOfVerb(state *fsm.State, row *model.Audit) []*Event {
 	}
 	own := *e
 	own.Type = "schedule." + eventActions[action]
+	if action == "weaken" { // the flag is unchanged
+		return []*Event{&own}
+	}
 	if reason := skipReason(state, row); reason != "" {
 		own.Reason, e.Reason = reason, reason
 		skipped := own
@@ -207,7 +210,7 @@ func eventsOfVerb(state *fsm.State, row *model.Audit) []*Event {
 	return []*Event{&own, e}
 }
 
-// skipReason returns why the write of an audit event has skipped a planned raise, or "" if it has not.
+// skipReason returns why the write of an audit event has skipped a planned step, or "" if it has not.
 func skipReason(state *fsm.State, row *model.Audit) string {
 	env, ok := state.Environment(row.Tenant, row.Environment)
 	key, isFlag := itemnode.CutFlag(row.Target)
@@ -215,7 +218,7 @@ func skipReason(state *fsm.State, row *model.Audit) string {
 		return ""
 	}
 	for _, x := range env.Overrides(key) {
-		if x.Schedule == nil || !x.Progress.IsRaise {
+		if x.Schedule == nil || !x.Progress.IsRaise && x.Progress.Direction == "" {
 			continue
 		}
 		for _, run := range x.Progress.Runs {

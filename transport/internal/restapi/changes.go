@@ -73,6 +73,8 @@ type changeBody struct {
 	Reason string `json:"reason,omitempty"`
 	// Reasons why the change request cannot be applied now or at its scheduled time. Missing approvals are not listed.
 	Blockers []blockerBody `json:"blockers,omitempty"`
+	// Why the change request does less than its author was shown: a part is overtaken, or it has lost its effect.
+	Notice string `json:"notice,omitempty"`
 	// Problems that applying the change now would cause for clients. They are set only when you get a single change request by its ID.
 	Warnings      []string         `json:"warnings,omitempty"`
 	Guard         *changeGuardBody `json:"guard,omitzero"`
@@ -91,7 +93,7 @@ func changeBodyOf(v *operations.ChangeView) changeBody {
 		BaseRevision: c.Base, DiffHash: c.Hash, ScheduledAt: formatTimeOrNull(c.NotBefore), CreatedAt: formatTime(c.CreatedAt),
 		AppliedAt: formatTimeOrNull(c.ExecutedAt), Reason: fsm.Reword(c.Cause), CorrelationID: c.Correlation, ObjectRevision: c.Revision,
 		CurrentValue: jsontext.Value("null"), ProposedValue: jsontext.Value("null"), ChangeType: strings.ToUpper(string(c.Kind))}
-	b.Guard, b.Blockers = changeGuardBodyOf(env, c), blockerBodies(v.Blockers())
+	b.Guard, b.Blockers, b.Notice = changeGuardBodyOf(env, c), blockerBodies(v.Blockers()), c.Notice
 	if c.StartAt != 0 {
 		b.StartAt = formatTime(c.StartAt)
 	}

@@ -111,6 +111,8 @@ type (
 		Stale bool `json:"stale,omitzero"`
 		// Reasons why the promotion cannot be executed now or at its scheduled time. Missing approvals are not listed.
 		Blockers []blockerBody `json:"blockers,omitempty"`
+		// Set if the promotion has lost its effect.
+		Notice string `json:"notice,omitempty"`
 		// Why the promotion failed or was rejected.
 		Reason string `json:"reason,omitempty"`
 		// The approvals that a requested rollback of the promotion has received so far.
@@ -155,7 +157,7 @@ func promotionBodyOf(v *operations.ChangeView) promotionBody {
 			c),
 		Revision: c.Revision,
 	}
-	b.Blockers = blockerBodies(v.Blockers())
+	b.Blockers, b.Notice = blockerBodies(v.Blockers()), v.Change.Notice
 	if c.StartAt != 0 {
 		b.StartAt = formatTime(c.StartAt)
 	}

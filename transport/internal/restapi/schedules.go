@@ -179,7 +179,9 @@ type (
 		Timezone string `json:"timezone,omitempty"`
 		NextRun  string `json:"nextRun,omitempty"`
 		// Why the schedule's next run would be skipped if it were due now.
-		Blocker     string           `json:"blocker,omitempty"`
+		Blocker string `json:"blocker,omitempty"`
+		// Set if the waiting schedule has lost its effect.
+		Notice      string           `json:"notice,omitempty"`
 		TargetValue *evaluator.Value `json:"targetValue,omitzero"`
 		// Percentage of users that the action SET_PERCENTAGE sets: 0 to 100, with up to three decimals.
 		TargetPercentage *float64 `json:"targetPercentage,omitzero"`
@@ -228,6 +230,7 @@ func scheduleBodyOf(m *hoistv1.Schedule, at *rest.Position) scheduleBody {
 		ObjectRevision: m.GetRevision(),
 		Position:       at,
 		Blocker:        m.GetBlocker(),
+		Notice:         m.GetNotice(),
 		CreatedBy:      actorBody{by.GetEmail(), by.GetId(), by.GetOwner(), by.GetTokenId(), by.GetKind()},
 	}
 	if m.GetCron() != "" {

@@ -139,6 +139,9 @@ func newlyBlockedSchedules(before, after *fsm.Environment) (warnings problem.Lis
 		if why := after.ScheduleBlocker(x); why != "" && before.ScheduleBlocker(x) == "" {
 			warnings = append(warnings,
 				problem.New(problem.Blocked, "schedule %s: %s", x.Schedule.ID, why).About(objectSchedule, x.Schedule.ID))
+		} else if notice := after.ScheduleNotice(x); why == "" && notice != "" && before.ScheduleNotice(x) == "" {
+			warnings = append(warnings, problem.New(problem.Weakened, "this write changes the effect of schedule %s: %s",
+				x.Schedule.ID, notice).About(objectSchedule, x.Schedule.ID))
 		}
 	}
 	return warnings

@@ -37,12 +37,12 @@ func (*Checker) outdatedWarnings(ctx context.Context, w *Write) problem.List {
 	if w.IsUrgent {
 		f.wait = UrgentEffectWait
 	}
-	approved := slices.DeleteFunc(env.ScheduledChanges(), func(c *fsm.Change) bool { return len(c.Approvals) == 0 })
+	scheduled := env.ScheduledChanges()
 	f.unreached = map[string]bool{}
-	for _, c := range approved {
+	for _, c := range scheduled {
 		f.unreached[c.ID] = true
 	}
-	for _, c := range w.reachedChanges(env, approved) {
+	for _, c := range w.reachedChanges(env, scheduled) {
 		delete(f.unreached, c.ID)
 	}
 	return f.warnings(ctx)
@@ -84,12 +84,12 @@ type recheckForecast struct {
 func (f recheckForecast) warnings(ctx context.Context) (warnings problem.List) {
 	ctx, cancel := context.WithTimeout(ctx, f.wait)
 	defer cancel()
-	selects := func(c *fsm.Change) bool { return len(c.Approvals) > 0 && !f.unreached[c.ID] }
+	selects := func(c *fsm.Change) bool { return !f.unreached[c.ID] }
 	scope := model.Scope{Tenant: f.env.Tenant(), Environment: f.env.Key()}
 	env, err := changecheck.AfterRechecks(ctx, f.before, f.after, scope, selects, time.Now())
 	for _, c := range slices.Backward(env.Changes()) {
 		if c.Open() && c.Revision >= f.revision {
-			warnings = append(warnings, f.warningAbout(c)...)
+			warnings = append(warnings, f.warningAbout(env, c)...)
 		}
 	}
 	if err != nil && slices.ContainsFunc(env.WatchedChanges(), selects) {
@@ -100,7 +100,7 @@ func (f recheckForecast) warnings(ctx context.Context) (warnings problem.List) {
 }
 
 // warningAbout words the last event of a request, unless an earlier write has caused it.
-func (f recheckForecast) warningAbout(c *fsm.Change) problem.List {
+func (f recheckForecast) warningAbout(env *fsm.Environment, c *fsm.Change) problem.List {
 	old, existed := f.env.Change(c.ID)
 	if !existed {
 		return nil
@@ -109,6 +109,11 @@ func (f recheckForecast) warningAbout(c *fsm.Change) problem.List {
 	name := changereview.Name(c) + " by " + cmp.Or(c.Author.ID, c.Author.Email, c.Author.Kind)
 	stillRuns := c.Status == fsm.ChangeApproved || c.Status == fsm.ChangeScheduled // the policy requires no approval
 	switch {
+	case event.Move == eventWeaken && event.Comment == c.Notice:
+		if c.Notice != old.Notice && !changereview.HasConflict(f.after, env, c.ID) { // a conflict has its own warning
+			return problem.List{problem.New(problem.Weakened, "%s changes the effect of %s: %s", f.subject, name, c.Notice).
+				About(model.ObjectChange, c.ID)}
+		}
 	case event.Move == eventWeaken:
 		if known := earlier.Weakening(); known == nil || known.Rows != c.Shown.Weakened {
 			warning := problem.New(problem.Weakened, "%s changes the effect of %s: %s", f.subject, name, event.Comment)

@@ -56,6 +56,8 @@ type Change struct {
 	Events  []*ChangeEvent `protobuf:"bytes,22,rep,name=events,proto3" json:"events,omitempty"`
 	// Why applying it would fail now, or at its scheduled time, apart from approvals that were never given.
 	Blockers []*ChangeBlocker `protobuf:"bytes,23,rep,name=blockers,proto3" json:"blockers,omitempty"`
+	// Why it does less than its author was shown: a part is overtaken, or it has lost its effect. Empty if it has blockers.
+	Notice string `protobuf:"bytes,120,opt,name=notice,proto3" json:"notice,omitempty"`
 	// How applying it now would harm clients, as in Receipt.warnings. Only Get sets it.
 	Warnings []string `protobuf:"bytes,24,rep,name=warnings,proto3" json:"warnings,omitempty"`
 	// The users and approver groups whose review was requested. The policy alone decides whose approval counts.
@@ -275,6 +277,13 @@ func (x *Change) GetBlockers() []*ChangeBlocker {
 		return x.Blockers
 	}
 	return nil
+}
+
+func (x *Change) GetNotice() string {
+	if x != nil {
+		return x.Notice
+	}
+	return ""
 }
 
 func (x *Change) GetWarnings() []string {
@@ -1436,7 +1445,7 @@ var File_hoist_v1_change_proto protoreflect.FileDescriptor
 
 const file_hoist_v1_change_proto_rawDesc = "" +
 	"\n" +
-	"\x15hoist/v1/change.proto\x12\bhoist.v1\x1a\x1fgoogle/protobuf/timestamp.proto\x1a\x15hoist/v1/common.proto\x1a\x16hoist/v1/rollout.proto\"\xbb\v\n" +
+	"\x15hoist/v1/change.proto\x12\bhoist.v1\x1a\x1fgoogle/protobuf/timestamp.proto\x1a\x15hoist/v1/common.proto\x1a\x16hoist/v1/rollout.proto\"\xd3\v\n" +
 	"\x06Change\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12\x12\n" +
 	"\x04kind\x18\x02 \x01(\tR\x04kind\x12\x16\n" +
@@ -1463,7 +1472,8 @@ const file_hoist_v1_change_proto_rawDesc = "" +
 	"\brevision\x18\x14 \x01(\x04R\brevision\x12\x18\n" +
 	"\aallowed\x18\x15 \x03(\tR\aallowed\x12-\n" +
 	"\x06events\x18\x16 \x03(\v2\x15.hoist.v1.ChangeEventR\x06events\x123\n" +
-	"\bblockers\x18\x17 \x03(\v2\x17.hoist.v1.ChangeBlockerR\bblockers\x12\x1a\n" +
+	"\bblockers\x18\x17 \x03(\v2\x17.hoist.v1.ChangeBlockerR\bblockers\x12\x16\n" +
+	"\x06notice\x18x \x01(\tR\x06notice\x12\x1a\n" +
 	"\bwarnings\x18\x18 \x03(\tR\bwarnings\x12\x1c\n" +
 	"\treviewers\x18\x19 \x03(\tR\treviewers\x12)\n" +
 	"\aeditors\x18\x1a \x03(\v2\x0f.hoist.v1.ActorR\aeditors\x125\n" +

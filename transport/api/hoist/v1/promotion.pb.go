@@ -61,6 +61,8 @@ type Promotion struct {
 	RollbackRequests []*ChangeApproval `protobuf:"bytes,26,rep,name=rollback_requests,json=rollbackRequests,proto3" json:"rollback_requests,omitempty"`
 	// Why executing it would fail now, or at its scheduled time, apart from approvals that were never given.
 	Blockers []*ChangeBlocker `protobuf:"bytes,27,rep,name=blockers,proto3" json:"blockers,omitempty"`
+	// See Change.notice.
+	Notice string `protobuf:"bytes,120,opt,name=notice,proto3" json:"notice,omitempty"`
 	// How executing it now would harm clients, as in Receipt.warnings. Only Get sets it.
 	Warnings []string `protobuf:"bytes,28,rep,name=warnings,proto3" json:"warnings,omitempty"`
 	// As in Change.reviewers. ChangeService.Move sets them for promotions too.
@@ -305,6 +307,13 @@ func (x *Promotion) GetBlockers() []*ChangeBlocker {
 		return x.Blockers
 	}
 	return nil
+}
+
+func (x *Promotion) GetNotice() string {
+	if x != nil {
+		return x.Notice
+	}
+	return ""
 }
 
 func (x *Promotion) GetWarnings() []string {
@@ -1447,7 +1456,7 @@ var File_hoist_v1_promotion_proto protoreflect.FileDescriptor
 
 const file_hoist_v1_promotion_proto_rawDesc = "" +
 	"\n" +
-	"\x18hoist/v1/promotion.proto\x12\bhoist.v1\x1a\x1fgoogle/protobuf/timestamp.proto\x1a\x15hoist/v1/change.proto\x1a\x15hoist/v1/common.proto\"\xf7\f\n" +
+	"\x18hoist/v1/promotion.proto\x12\bhoist.v1\x1a\x1fgoogle/protobuf/timestamp.proto\x1a\x15hoist/v1/change.proto\x1a\x15hoist/v1/common.proto\"\x8f\r\n" +
 	"\tPromotion\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12\x16\n" +
 	"\x06status\x18\x02 \x01(\tR\x06status\x12-\n" +
@@ -1482,7 +1491,8 @@ const file_hoist_v1_promotion_proto_rawDesc = "" +
 	"\aallowed\x18\x18 \x03(\tR\aallowed\x12-\n" +
 	"\x06events\x18\x19 \x03(\v2\x15.hoist.v1.ChangeEventR\x06events\x12E\n" +
 	"\x11rollback_requests\x18\x1a \x03(\v2\x18.hoist.v1.ChangeApprovalR\x10rollbackRequests\x123\n" +
-	"\bblockers\x18\x1b \x03(\v2\x17.hoist.v1.ChangeBlockerR\bblockers\x12\x1a\n" +
+	"\bblockers\x18\x1b \x03(\v2\x17.hoist.v1.ChangeBlockerR\bblockers\x12\x16\n" +
+	"\x06notice\x18x \x01(\tR\x06notice\x12\x1a\n" +
 	"\bwarnings\x18\x1c \x03(\tR\bwarnings\x12\x1c\n" +
 	"\treviewers\x18\x1d \x03(\tR\treviewers\x12+\n" +
 	"\x05guard\x18\x1e \x01(\v2\x15.hoist.v1.ChangeGuardR\x05guard\x125\n" +

@@ -61,7 +61,9 @@ type Schedule struct {
 	// The last 20, oldest first.
 	Runs []*ScheduleRun `protobuf:"bytes,19,rep,name=runs,proto3" json:"runs,omitempty"`
 	// Why its next run would be skipped in the current state. Set by Get and List.
-	Blocker       string `protobuf:"bytes,20,opt,name=blocker,proto3" json:"blocker,omitempty"`
+	Blocker string `protobuf:"bytes,20,opt,name=blocker,proto3" json:"blocker,omitempty"`
+	// Set if a waiting schedule without a blocker has lost its effect. Set by Get and List.
+	Notice        string `protobuf:"bytes,120,opt,name=notice,proto3" json:"notice,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -232,6 +234,13 @@ func (x *Schedule) GetRuns() []*ScheduleRun {
 func (x *Schedule) GetBlocker() string {
 	if x != nil {
 		return x.Blocker
+	}
+	return ""
+}
+
+func (x *Schedule) GetNotice() string {
+	if x != nil {
+		return x.Notice
 	}
 	return ""
 }
@@ -693,7 +702,7 @@ var File_hoist_v1_schedule_proto protoreflect.FileDescriptor
 
 const file_hoist_v1_schedule_proto_rawDesc = "" +
 	"\n" +
-	"\x17hoist/v1/schedule.proto\x12\bhoist.v1\x1a\x1cgoogle/protobuf/struct.proto\x1a\x1fgoogle/protobuf/timestamp.proto\x1a\x15hoist/v1/common.proto\"\xf0\x05\n" +
+	"\x17hoist/v1/schedule.proto\x12\bhoist.v1\x1a\x1cgoogle/protobuf/struct.proto\x1a\x1fgoogle/protobuf/timestamp.proto\x1a\x15hoist/v1/common.proto\"\x88\x06\n" +
 	"\bSchedule\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12\x12\n" +
 	"\x04name\x18\x02 \x01(\tR\x04name\x12 \n" +
@@ -716,7 +725,8 @@ const file_hoist_v1_schedule_proto_rawDesc = "" +
 	"created_by\x18\x11 \x01(\v2\x0f.hoist.v1.ActorR\tcreatedBy\x12\x1a\n" +
 	"\brevision\x18\x12 \x01(\x04R\brevision\x12)\n" +
 	"\x04runs\x18\x13 \x03(\v2\x15.hoist.v1.ScheduleRunR\x04runs\x12\x18\n" +
-	"\ablocker\x18\x14 \x01(\tR\ablocker\x1a;\n" +
+	"\ablocker\x18\x14 \x01(\tR\ablocker\x12\x16\n" +
+	"\x06notice\x18x \x01(\tR\x06notice\x1a;\n" +
 	"\rMetadataEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
 	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"\xaf\x01\n" +

@@ -149,6 +149,8 @@ func changeListCommand(a *command.App) *cobra.Command {
 			for _, c := range all.GetChanges() {
 				if blockers := c.GetBlockers(); len(blockers) > 0 && a.Output != "json" && a.Output != "yaml" {
 					a.Notef("%s cannot be applied: %s", c.GetId(), blockerText(blockers[0]))
+				} else if c.GetNotice() != "" && a.Output != "json" && a.Output != "yaml" {
+					a.Notef("%s: %s", c.GetId(), c.GetNotice())
 				}
 				title := c.GetTitle()
 				if a.ShowsPages() && titleCounts[title] > 1 && c.GetNotes() != "" { // a pipeline's requests differ only in their comments
@@ -183,10 +185,14 @@ func addStartColumn(v *output.View, changes []*hoistv1.Change) {
 	}
 }
 
-// statusText returns the status of a request, and marks a scheduled request that cannot run. It is one word, so that columns stay in place.
+// statusText returns the status of a request, and marks a scheduled request that cannot run, and one that does less than was planned.
+// It is one word, so that columns stay in place.
 func statusText(c *hoistv1.Change) string {
 	if c.GetStatus() == string(fsm.ChangeScheduled) && len(c.GetBlockers()) > 0 {
 		return c.GetStatus() + "(blocked)"
+	}
+	if c.GetNotice() != "" {
+		return c.GetStatus() + "(weakened)"
 	}
 	return c.GetStatus()
 }
@@ -246,6 +252,7 @@ func showChangeRequest(a *command.App, c *hoistv1.Change) {
 	}
 	showChangeGuard(a, c.GetGuard())
 	showBlockers(a, c.GetBlockers())
+	showNotice(a, c.GetNotice())
 	if c.GetCause() != "" {
 		a.Print("cause: %s\n", c.GetCause())
 	}
@@ -257,6 +264,13 @@ func showChangeRequest(a *command.App, c *hoistv1.Change) {
 func showBlockers(a *command.App, blockers []*hoistv1.ChangeBlocker) {
 	for _, b := range blockers {
 		a.Print("cannot be applied: %s\n", blockerText(b))
+	}
+}
+
+// showNotice prints why a change request or a promotion does less than was planned.
+func showNotice(a *command.App, notice string) {
+	if notice != "" {
+		a.Print("weakened: %s\n", notice)
 	}
 }
 
@@ -445,6 +459,7 @@ func transitionChange(
 		showStartTime(a, c)
 	}
 	showBlockers(a, c.GetBlockers())
+	showNotice(a, c.GetNotice())
 	for _, item := range c.GetItems() {
 		if item.GetKind() == string(model.ObjectRollout) && c.GetStatus() == string(fsm.ChangeApplied) && !w.Wait {
 			a.Notef("to watch it: hoist rollout watch %s -e %s%s", item.GetKey(), c.GetEnvironment(), a.Target.Options)

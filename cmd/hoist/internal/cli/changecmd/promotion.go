@@ -342,6 +342,7 @@ func showPromotion(a *command.App, p *hoistv1.Promotion) {
 	}
 	showChangeGuard(a, p.GetGuard())
 	showBlockers(a, p.GetBlockers())
+	showNotice(a, p.GetNotice())
 	if p.GetCause() != "" {
 		a.Print("cause: %s\n", p.GetCause())
 	}

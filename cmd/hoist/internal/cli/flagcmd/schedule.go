@@ -198,8 +198,8 @@ func scheduleListCommand(a *command.App) *cobra.Command {
 				schedules = slices.SortedStableFunc(slices.Values(schedules), compareNextRun)
 			}
 			for _, s := range schedules {
-				if s.GetBlocker() != "" {
-					a.Notef("warning: schedule %s: %s", s.GetId(), s.GetBlocker())
+				if problem := cmp.Or(s.GetBlocker(), s.GetNotice()); problem != "" {
+					a.Notef("warning: schedule %s: %s", s.GetId(), problem)
 				}
 				if runs := s.GetRuns(); s.GetStatus() == "ended" && len(runs) == 1 && runs[0].GetSkipped() > 0 {
 					a.Notef("schedule %s was skipped: %s", s.GetId(), runs[0].GetWhy())

@@ -34,7 +34,7 @@ func addPlannedWrites(ctx context.Context, a *command.App, n *remote.Node, filte
 	}
 	slices.SortStableFunc(list, func(a, b plannedWrite) int { return a.next.AsTime().Compare(b.next.AsTime()) })
 	for _, w := range list {
-		if filter.GetFlag() != "" && !slices.Contains(w.flags, filter.GetFlag()) || cmp.Or(filter.GetStatus(), w.status) != w.status {
+		if filter.GetFlag() != "" && !slices.Contains(w.flags, filter.GetFlag()) || !strings.HasPrefix(w.status, filter.GetStatus()) {
 			continue
 		}
 		flags := cmp.Or(filter.GetFlag(), cmp.Or(w.flags...), "-")
@@ -56,7 +56,7 @@ func listPlannedWrites(ctx context.Context, n *remote.Node) (list []plannedWrite
 	for _, c := range changes.GetChanges() {
 		if at := cmp.Or(c.GetScheduledAt(), c.GetStartAt()); at != nil && c.GetKind() != string(fsm.ChangePromotion) {
 			list = append(list, plannedWrite{c.GetId(), fmt.Sprintf("request %q", c.GetTitle()),
-				plannedStatus(c.GetStatus(), len(c.GetBlockers()) > 0), c.GetWrittenFlags(), at, c.GetAuthor()})
+				plannedStatus(c.GetStatus(), len(c.GetBlockers()) > 0, c.GetNotice()), c.GetWrittenFlags(), at, c.GetAuthor()})
 		}
 	}
 	rollouts, rolloutsErr := n.Rollouts.List(ctx, &hoistv1.ListRolloutsRequest{Environment: n.Environment, Live: true})
@@ -72,7 +72,8 @@ func listPlannedWrites(ctx context.Context, n *remote.Node) (list []plannedWrite
 		page, err := n.Promotes.List(ctx, request)
 		for _, p := range page.GetPromotions() {
 			list = append(list, plannedWrite{p.GetId(), "promotion from " + p.GetSourceEnvironment(),
-				plannedStatus(p.GetStatus(), len(p.GetBlockers()) > 0), p.GetWrittenFlags(), p.GetScheduledAt(), p.GetCreatedBy()})
+				plannedStatus(p.GetStatus(), len(p.GetBlockers()) > 0, p.GetNotice()), p.GetWrittenFlags(), p.GetScheduledAt(),
+				p.GetCreatedBy()})
 		}
 		request.PageToken = page.GetNextPageToken()
 		if request.PageToken == "" {
@@ -82,10 +83,12 @@ func listPlannedWrites(ctx context.Context, n *remote.Node) (list []plannedWrite
 }
 
 // plannedStatus words the status of a request or promotion like that of a schedule.
-func plannedStatus(status string, isBlocked bool) string {
+func plannedStatus(status string, isBlocked bool, notice string) string {
 	switch {
 	case isBlocked:
 		return "blocked"
+	case status == string(fsm.ChangeScheduled) && notice != "":
+		return "waiting(weakened)"
 	case status == string(fsm.ChangeScheduled):
 		return "waiting"
 	}

@@ -54,7 +54,8 @@ const (
 //	     metric cannot have data yet
 //	D5   the rollout is paused: wait
 //	D6   a freeze, a burning error budget, or a proxy that is out of sync with the flag: wait
-//	D9   the evidence is complete before the hold has elapsed: advance, if the plan allows it
+//	D9   the evidence is complete before the hold has elapsed: advance, if the plan allows it. It precedes D7,
+//	     which would wait for that hold
 //	D7   the step is not done: wait
 //	D8   the hold has elapsed without a success: wait; with more errors than successes: pause; also wait while a measurement
 //	     that was due during the hold is outstanding, or the latest measurement is an error or undecided

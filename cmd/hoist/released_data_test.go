@@ -13,6 +13,7 @@ import (
 	"net/http/httptest"
 	"os"
 	"path/filepath"
+	"regexp"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -171,9 +172,29 @@ func testOpeningReleasedData(t *testing.T, released string) {
 }
 
 func TestStoredData_FinalizingTheUpgradeMovesNoUser(t *testing.T) {
-	want, err := os.ReadFile("testdata/percentages/served.txt")
+	requireUpgradeMovesNoUser(t, "testdata/percentages", 10, "scheduled", "rolling", "levels")
+}
+
+func TestStoredData_PlannedStepsRunAsBeforeTheUpgrade(t *testing.T) {
+	keys := []string{"raised", "overtaken", "lowered", "requested"}
+	requireUpgradeMovesNoUser(t, "testdata/planned", 11, keys...)
+	want, err := os.ReadFile("testdata/planned/forecast.txt")
 	require.NoError(t, err)
-	url, _ := hoisttest.StartServer(t, "--data-dir", unpackReleasedDir(t, "testdata/percentages", "data"), "--insecure-no-auth")
+	var forecast []byte
+	for _, key := range keys {
+		for user := range 20 {
+			out := mustRun(t, "eval", key, "--user", fmt.Sprint("user-", user+1), "--at", "2035-01-02T00:00:00Z", "-o", "json")
+			forecast = append(forecast, map[bool]byte{false: '0', true: '1'}[regexp.MustCompile(`"value": *true`).MatchString(out)])
+		}
+	}
+	require.Equal(t, string(want), string(forecast))
+}
+
+// requireUpgradeMovesNoUser starts a server on the recorded data of a state version, and finalizes the upgrade.
+func requireUpgradeMovesNoUser(t *testing.T, dir string, recordedVersion int, keys ...string) {
+	want, err := os.ReadFile(dir + "/served.txt")
+	require.NoError(t, err)
+	url, _ := hoisttest.StartServer(t, "--data-dir", unpackReleasedDir(t, dir, "data"), "--insecure-no-auth")
 	mustRun(t, "health", "--current", "--wait")
 	requireSameUsers := func(version int) {
 		backup := filepath.Join(t.TempDir(), "backup")
@@ -183,7 +204,7 @@ func TestStoredData_FinalizingTheUpgradeMovesNoUser(t *testing.T) {
 		flags, err := client.Open(t.Context(), client.Config{Addr: url, Environment: "dev"})
 		require.NoError(t, err)
 		var served []byte
-		for _, key := range []string{"scheduled", "rolling", "levels"} {
+		for _, key := range keys {
 			for user := range 1000 {
 				variant := flags.Snapshot().Evaluate(key, evaluator.NewContext(fmt.Sprint("user-", user))).Variant
 				served = append(served, map[string]byte{"off": '0', "on": '1'}[variant])
@@ -193,7 +214,7 @@ func TestStoredData_FinalizingTheUpgradeMovesNoUser(t *testing.T) {
 		require.NoError(t, flags.Close())
 		require.Equal(t, string(want), string(served))
 	}
-	requireSameUsers(10)
+	requireSameUsers(recordedVersion)
 	mustRun(t, "cluster", "finalize")
 	requireSameUsers(fsm.StateVersion)
 }

@@ -71,6 +71,33 @@ func applyWarnings(ctx context.Context, state *fsm.State, env *fsm.Environment, 
 	return f.warnings(ctx)
 }
 
+// emptiedStepWarnings names the planned steps that would lose their effect if a request that awaits approval were applied now. after is
+// the request's preview.
+func emptiedStepWarnings(ctx context.Context, state *fsm.State, before, after *fsm.Environment, c *fsm.Change) (warnings problem.List) {
+	if c.Status != fsm.ChangePending || c.StartTime() != 0 {
+		return nil
+	}
+	ctx, cancel := context.WithTimeout(ctx, EffectWait)
+	defer cancel()
+	for _, other := range after.ScheduledChanges() {
+		if ctx.Err() != nil {
+			return append(warnings, problem.New(problem.PartialData, "not all scheduled requests were checked, so some may lose their effect"))
+		}
+		effect := coverage.Of(state, after, other, time.Now())
+		if other.Notice == "" && effect.Inputs() != state.EffectInputs(before, other) && effect.HasLostEffect() {
+			warnings = append(warnings, problem.New(problem.Weakened, "once this request is applied, %s no longer changes what any user gets",
+				changereview.Name(other)).About(model.ObjectChange, other.ID))
+		}
+	}
+	for _, x := range after.Scheduled() {
+		if notice := after.ScheduleNotice(x); notice != "" && before.ScheduleNotice(x) == "" {
+			warnings = append(warnings, problem.New(problem.Weakened, "applying this request changes the effect of schedule %s: %s",
+				x.Schedule.ID, notice).About(objectSchedule, x.Schedule.ID))
+		}
+	}
+	return warnings
+}
+
 // recheckForecast is a write whose consequences for other requests are reported.
 type recheckForecast struct {
 	before, after *fsm.State

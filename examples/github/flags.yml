@@ -56,8 +56,10 @@ jobs:
           GH_TOKEN: ${{ github.token }}
           PULL_REQUEST: ${{ github.event.number }}
         run: |
-          hoist diff flags -e production --prune --keep-drift -o markdown > "$RUNNER_TEMP/comment.md" || [ $? -eq 8 ] # 8: differences
-          gh pr comment "$PULL_REQUEST" --body-file "$RUNNER_TEMP/comment.md"
+          code=0
+          hoist diff flags -e production --prune --keep-drift --check -o markdown > "$RUNNER_TEMP/comment.md" || code=$?
+          if [ -s "$RUNNER_TEMP/comment.md" ]; then gh pr comment "$PULL_REQUEST" --body-file "$RUNNER_TEMP/comment.md"; fi
+          [ "$code" -eq 0 ] || [ "$code" -eq 8 ] # 8: there are differences, and they can be applied
 
       - name: Request the changes
         if: github.event_name == 'push'

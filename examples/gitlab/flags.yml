@@ -31,7 +31,7 @@ flags-review:
         # GitLab checks out the source branch. Merge the target branch into it, so that the diff shows what the merge will do.
         git fetch "$CI_REPOSITORY_URL" "refs/heads/$CI_MERGE_REQUEST_TARGET_BRANCH_NAME"
         git -c user.name=review -c user.email=review@example.com merge --no-edit FETCH_HEAD
-        hoist diff flags -e production --prune --keep-drift || [ $? -eq 8 ] # 8: there are differences
+        hoist diff flags -e production --prune --keep-drift --check || [ $? -eq 8 ] # 8: there are differences, and they can be applied
       fi
 
 flags-apply:

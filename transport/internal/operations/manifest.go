@@ -111,6 +111,7 @@ func (m Manifests) reviewDiff(ctx context.Context, caller auth.Caller, p *filesP
 	var err error
 	after := env
 	var found problem.List
+	isUnchecked := false // the server lacks the memory or the time to try the changes
 	if len(batch.Commands) > 0 {
 		if err = fsm.Check(batch); err == nil {
 			if denied := state.CheckScope(env, caller.Actor, batch); denied != nil {
@@ -120,6 +121,7 @@ func (m Manifests) reviewDiff(ctx context.Context, caller auth.Caller, p *filesP
 				})
 			}
 			err = m.reserve(ctx, batch)
+			isUnchecked = err != nil
 		}
 		if err == nil {
 			after, err = state.AfterCommands(env, caller.Actor, batch.Commands)
@@ -139,10 +141,12 @@ func (m Manifests) reviewDiff(ctx context.Context, caller auth.Caller, p *filesP
 			})
 		} else if p.options.KeepsDrift && p.reportDrift().InvolvedDrift(err) != "" {
 			return p.explainFailure(err)
+		} else if isUnchecked || ctx.Err() != nil {
+			found = problem.List{problem.New(problem.PartialData, "the changes were not checked: %s", errorText(err))}
 		} else {
-			found = problem.List{problem.New(problem.PartialData,
-				"the changes were not checked against clients, because applying them would fail: %s", errorText(err)).
-				WithRemedy(p.reportDrift().InvolvedDrift(err))}
+			out.Rejection = errorText(p.explainFailure(err))
+			out.Warnings = slices.Insert(out.Warnings, 0,
+				&hoistv1.ManifestWarning{Kind: "clients", Message: "applying the changes would fail: " + out.GetRejection()})
 		}
 	}
 	for _, w := range append(warnings.OfRejectedEdits(env, p.commands, state.Index(), ""), found...) {

@@ -282,7 +282,8 @@ func TestManifestDiff_ReviewsChangesWithoutWriting(t *testing.T) {
 	mistyped := decodeFlag(t, `{"key":"limit","kind":"config","type":"string","value":"long","schema":{"maxLength":1}}`)
 	for _, flag := range []*evaluator.Flag{flagForSegment(t, "cart", "unknown"), mistyped} {
 		failing := diff(f.admin, true, flag)
-		requireLines(t, 1, manifestWarningLines(failing.GetWarnings()), "because applying them would fail")
+		requireLines(t, 1, manifestWarningLines(failing.GetWarnings()), "applying the changes would fail")
+		require.NotEmpty(t, failing.GetRejection())
 		require.Nil(t, failing.GetEffect())
 		requireLines(t, 1, failing.GetImpact().GetGaps(), "nothing was compared")
 	}

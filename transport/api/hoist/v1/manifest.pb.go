@@ -578,8 +578,10 @@ type DiffResponse struct {
 	// Set if the request asked for it.
 	Impact *PreviewResponse `protobuf:"bytes,4,opt,name=impact,proto3" json:"impact,omitempty"`
 	// True if an Apply would record what the manifest specifies for an item that it does not write.
-	NeedsRecord bool      `protobuf:"varint,5,opt,name=needs_record,json=needsRecord,proto3" json:"needs_record,omitempty"`
-	Position    *Position `protobuf:"bytes,15,opt,name=position,proto3" json:"position,omitempty"`
+	NeedsRecord bool `protobuf:"varint,5,opt,name=needs_record,json=needsRecord,proto3" json:"needs_record,omitempty"`
+	// Why an Apply would be rejected now. Empty if it would not be, or if that is not known; a warning then says so.
+	Rejection string    `protobuf:"bytes,120,opt,name=rejection,proto3" json:"rejection,omitempty"`
+	Position  *Position `protobuf:"bytes,15,opt,name=position,proto3" json:"position,omitempty"`
 	// What applying the changes would do to users. Absent if there are none, or if applying them would fail.
 	Effect        *Effect `protobuf:"bytes,40,opt,name=effect,proto3" json:"effect,omitempty"`
 	unknownFields protoimpl.UnknownFields
@@ -649,6 +651,13 @@ func (x *DiffResponse) GetNeedsRecord() bool {
 		return x.NeedsRecord
 	}
 	return false
+}
+
+func (x *DiffResponse) GetRejection() string {
+	if x != nil {
+		return x.Rejection
+	}
+	return ""
 }
 
 func (x *DiffResponse) GetPosition() *Position {
@@ -834,13 +843,14 @@ const file_hoist_v1_manifest_proto_rawDesc = "" +
 	"\n" +
 	"keep_drift\x18\x06 \x01(\bR\tkeepDrift\x12\x16\n" +
 	"\x06source\x18\a \x01(\tR\x06source\x12)\n" +
-	"\x04read\x18\x0f \x01(\v2\x15.hoist.v1.ReadOptionsR\x04read\"\xdc\x02\n" +
+	"\x04read\x18\x0f \x01(\v2\x15.hoist.v1.ReadOptionsR\x04read\"\xfa\x02\n" +
 	"\fDiffResponse\x122\n" +
 	"\achanges\x18\x01 \x03(\v2\x18.hoist.v1.ManifestChangeR\achanges\x121\n" +
 	"\x14environment_revision\x18\x02 \x01(\x04R\x13environmentRevision\x125\n" +
 	"\bwarnings\x18\x03 \x03(\v2\x19.hoist.v1.ManifestWarningR\bwarnings\x121\n" +
 	"\x06impact\x18\x04 \x01(\v2\x19.hoist.v1.PreviewResponseR\x06impact\x12!\n" +
-	"\fneeds_record\x18\x05 \x01(\bR\vneedsRecord\x12.\n" +
+	"\fneeds_record\x18\x05 \x01(\bR\vneedsRecord\x12\x1c\n" +
+	"\trejection\x18x \x01(\tR\trejection\x12.\n" +
 	"\bposition\x18\x0f \x01(\v2\x12.hoist.v1.PositionR\bposition\x12(\n" +
 	"\x06effect\x18( \x01(\v2\x10.hoist.v1.EffectR\x06effect\"\\\n" +
 	"\rExportRequest\x12 \n" +

@@ -6,6 +6,7 @@ import (
 	"encoding/json"
 	"fmt"
 	"slices"
+	"strings"
 
 	"github.com/spf13/cobra"
 
@@ -184,7 +185,7 @@ func connectAndLoad(
 func Diff(a *command.App) *cobra.Command {
 	var src flagfiles.Source
 	var options applyOptions
-	var impact bool
+	var impact, check bool
 	c := &cobra.Command{
 		Use:         "diff",
 		Annotations: command.Subject("DIR|FILE", "file"),
@@ -193,6 +194,8 @@ func Diff(a *command.App) *cobra.Command {
 are differences, and 0 otherwise.
 The comparison includes every acknowledged write; without a quorum it fails with exit code 9.
 Warnings name the open requests that hold a difference, and the flags that a kill or a schedule without an end overrides.
+
+If an apply would fail, the output begins with the reason. With --check the exit code is then 5, or 6 if an item stays reverted.
 
 --impact also reports which percentage of recent contexts would get another result, by flag and rule. -o markdown prints a pull request comment.`,
 		Example: "  hoist diff -f examples/shop\n  hoist diff -f examples/shop -e production --prune -o json\n" +
@@ -224,17 +227,41 @@ Warnings name the open requests that hold a difference, and the flags that a kil
 			if err != nil {
 				return err
 			}
-			return showDiff(cmd.Context(), a, n, response, l, src.Path)
+			err = showDiff(cmd.Context(), a, n, response, l, src.Path)
+			if check && (err == nil || failure.From(err).Code == failure.ExitDifferent) {
+				return cmp.Or(rejectionError(response), revertedItemsError(response.GetWarnings()), err)
+			}
+			return err
 		},
 	}
 	src.AddFlags(c)
 	options.addFlags(c)
+	c.Flags().BoolVar(&check, "check", false, "fail if an apply would fail, instead of exiting with 8")
 	c.Flags().BoolVar(&impact, "impact", false, "report which recent contexts would get another result; requires the role editor")
 	return command.Required(a.PrintingEffect(a.Scoped(c), "table", "json", "yaml", "markdown"), "file")
 }
 
+// rejectionError returns an error if the server would reject the apply of a diff.
+func rejectionError(response *hoistv1.DiffResponse) error {
+	if response.GetRejection() == "" {
+		return nil
+	}
+	return &failure.Error{Code: failure.ExitConflict, Message: "an apply of these files would be rejected, for the reason above",
+		Try: "remove that edit from the files, or resolve the cause before you merge them"}
+}
+
+// withoutRejection omits the warning that repeats the rejection of a diff for older clients.
+func withoutRejection(response *hoistv1.DiffResponse) []*hoistv1.ManifestWarning {
+	return slices.DeleteFunc(slices.Clone(response.GetWarnings()), func(w *hoistv1.ManifestWarning) bool {
+		return response.GetRejection() != "" && strings.HasSuffix(w.GetMessage(), response.GetRejection())
+	})
+}
+
 // showDiff prints what apply would change. It returns ExitDifferent if there are changes, so that a pipeline need not parse the output.
 func showDiff(ctx context.Context, a *command.App, n *remote.Node, response *hoistv1.DiffResponse, l *flagfiles.Loaded, path string) error {
+	if response.GetRejection() != "" {
+		a.Notef("an apply would fail: %s", response.GetRejection())
+	}
 	switch a.Output {
 	case "table":
 		a.ShowEffect(response.GetEffect())
@@ -248,7 +275,7 @@ func showDiff(ctx context.Context, a *command.App, n *remote.Node, response *hoi
 		}
 	}
 	l.PrintFindingsOfChanges(a, response.GetChanges())
-	showApplyWarnings(a, withoutStoppedRequests(a, response.GetWarnings(), response.GetEffect()))
+	showApplyWarnings(a, withoutStoppedRequests(a, withoutRejection(response), response.GetEffect()))
 	if revertedItemsError(response.GetWarnings()) != nil {
 		a.Notef("an apply would leave out the reverted items, and fail")
 		return &failure.Error{Code: failure.ExitDifferent}
@@ -309,6 +336,9 @@ func buildFullDiff(response *hoistv1.DiffResponse, before, after fsm.Content) ma
 		changes = append(changes, entry)
 	}
 	out := map[string]any{"changes": changes, "environmentRevision": response.GetEnvironmentRevision()}
+	if response.GetRejection() != "" {
+		out["rejection"] = response.GetRejection()
+	}
 	if len(response.GetWarnings()) > 0 {
 		out["warnings"] = response.GetWarnings()
 	}

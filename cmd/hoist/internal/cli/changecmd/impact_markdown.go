@@ -7,6 +7,7 @@ import (
 
 	"github.com/hoistflags/hoist/cmd/hoist/internal/flagfiles"
 	"github.com/hoistflags/hoist/cmd/hoist/internal/output"
+	"github.com/hoistflags/hoist/internal/replay/drift"
 	hoistv1 "github.com/hoistflags/hoist/transport/api/hoist/v1"
 )
 
@@ -20,6 +21,7 @@ const (
 // never appear, because a pull request has more readers than the token's owner.
 type markdownComment struct {
 	heading  string          // Markdown
+	failures []string        // why applying the changes would fail
 	effect   *hoistv1.Effect // may be nil
 	changes  []markdownChange
 	warnings []string
@@ -41,7 +43,16 @@ func diffComment(environment string, response *hoistv1.DiffResponse) markdownCom
 	for _, change := range response.GetChanges() {
 		c.addChange(flagfiles.ChangeSigns[change.GetAction()], change.GetObject(), change.GetKey(), change.GetLines())
 	}
-	c.warnings = output.WarningTexts(flagfiles.ShownWarnings(response.GetWarnings()))
+	if response.GetRejection() != "" {
+		c.failures = append(c.failures, response.GetRejection())
+	}
+	warnings := slices.DeleteFunc(withoutRejection(response), func(w *hoistv1.ManifestWarning) bool {
+		if w.GetKind() == drift.WarningReverted {
+			c.failures = append(c.failures, w.GetMessage())
+		}
+		return w.GetKind() == drift.WarningReverted
+	})
+	c.warnings = output.WarningTexts(flagfiles.ShownWarnings(warnings))
 	return c
 }
 
@@ -89,6 +100,9 @@ func flattenChanges(changes []markdownChange) (lines []string) {
 func (c markdownComment) String() string {
 	var out strings.Builder
 	fmt.Fprintf(&out, "### %s\n\n", c.heading)
+	if len(c.failures) > 0 {
+		out.WriteString("**Applying these files would fail.**\n\n" + output.MarkdownBlock("text", truncateBlock(c.failures)) + "\n")
+	}
 	out.WriteString(output.MarkdownEffect(c.effect))
 	if len(c.changes) == 0 {
 		out.WriteString("No changes.\n")

@@ -103,11 +103,11 @@ func minVersionForNested(commands []Command) int {
 	return OldestStateVersion
 }
 
-// canNest reports whether c can be part of a batch or a change request. Of the rollout actions only launches can: pause and abort
-// never wait, and an approval must come from the approver and not from the caller who applies the request.
+// canNest reports whether c can be part of a batch or a change request. Of the rollout actions only launches and partial aborts can:
+// a pause and a plain abort never wait, and an approval must come from the approver and not from the caller who applies the request.
 func canNest(c Command) bool {
 	if move, ok := c.(TransitionRollout); ok {
-		return isLaunch(move)
+		return isLaunch(move) || isPartialAbort(move)
 	}
 	_, ok := c.(batchable)
 	return ok

@@ -54,6 +54,10 @@ func generateRolloutCommand(t *rapid.T, n *node) fsm.Command {
 		return fsm.KillRollouts{Scope: dev}
 	case 3:
 		if all := n.devEnv().Rollouts(); len(all) > 0 {
+			if rapid.IntRange(0, 7).Draw(t, "partial") == 0 {
+				return fsm.TransitionRollout{Scope: dev, ID: rapid.SampledFrom(all).Draw(t, "which").ID, Move: model.RolloutActionAbort,
+					To: new(model.Percent(rapid.IntRange(0, 100_000).Draw(t, "to")))}
+			}
 			return fsm.TransitionRollout{
 				Scope: dev, ID: rapid.SampledFrom(all).Draw(t, "which").ID, Reason: "r", Move: rapid.SampledFrom([]model.RolloutAction{
 					model.RolloutActionPause, model.RolloutActionResume, model.RolloutActionPromote, model.RolloutActionPromoteFull,

@@ -44,7 +44,7 @@ func (d policyDraft) checkProtection(c Command) error {
 		return nil
 	}
 	if d.emergency || d.proposal.Comment != "" && Can(d.state, d.proposal.Actor, verbBreakGlass, c.target()) == nil {
-		d.emergency, d.reduceOnly = true, true
+		d.emergency, d.reduceOnly = true, !isPartialAbort(c) // which serves no more than its rollout did
 		if d.state.version < stateversion.EmergencySchedules {
 			return nil
 		}

@@ -103,6 +103,8 @@ type TransitionRollout struct {
 	Pause  model.Reason        `json:"pause,omitempty"`  // for RolloutActionHold: what the rollout waits for
 	Rule   string              `json:"rule,omitempty"`   // the rule by which the controller decided
 	Reason string              `json:"reason,omitempty"` // free text; required if the action overrides the plan
+
+	To *model.Percent `json:"to,omitzero"` // for an abort: the percentage that keeps the candidate; since state version 12
 }
 
 var transitionRolloutDescriptor = commandDescriptor{number: 19, decode: decode[TransitionRollout], permissions: verbPermissions{
@@ -146,6 +148,9 @@ func (transition TransitionRollout) apply(d *draft) error {
 func (transition TransitionRollout) Verb() string { return rolloutActionVerb(transition.Move) }
 
 func (transition TransitionRollout) minStateVersion() int {
+	if transition.To != nil {
+		return stateversion.PartialAborts
+	}
 	if transition.Move == model.RolloutActionWarn || transition.Move == model.RolloutActionAlarm {
 		return stateversion.RolloutAlarms
 	}
@@ -162,7 +167,7 @@ func (transition TransitionRollout) check() evaluator.Problems {
 	if transition.Move.Overrides() && transition.Reason == "" {
 		problems = append(problems, problem("/reason", "command.required", "this skips what was planned: give a reason")...)
 	}
-	return problems
+	return append(problems, transition.checkTo()...)
 }
 
 // EvaluateGates evaluates the gates of a rollout's current step and stores the verdicts. The controller sends it when a verdict has

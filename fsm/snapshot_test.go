@@ -163,6 +163,7 @@ func buildSampleLog(t *testing.T) *node {
 	addSampleContinuedSplit(n)
 	addSampleRaises(n)
 	addSampleDirections(n)
+	addSamplePartialAbort(n)
 	addSampleDecision(n)
 	addSampleGates(n)
 	addSampleCounters(n)

@@ -63,6 +63,11 @@ type Rollout struct {
 	// The weight that the first attempt took over from the rollout that it superseded, or 0. Since state version 11.
 	Floor Percent `json:"floor,omitzero"`
 
+	// Since state version 12. Kept is the weight of the split that the last partial abort has stored, or nil. KeptSalt is the salt of that
+	// split, unless the rollout had continued an earlier split. Both outlast a retry.
+	Kept     *Percent `json:"kept,omitzero"`
+	KeptSalt string   `json:"keptSalt,omitempty"`
+
 	Comparison // has only StartVersion unless the plan has an outcomes metric
 
 	plan           *planRecord

@@ -151,6 +151,7 @@ func (s rolloutService) Start(ctx context.Context, r *hoistv1.StartRolloutReques
 		Steps:      make([]model.Percent, len(m.GetSteps())),
 		NoAnalysis: m.GetNoAnalysis(),
 		Allow:      m.GetAllow(),
+		Analysis:   m.GetAnalysis(),
 	}
 	for i, step := range m.GetSteps() {
 		if err := in.Steps[i].UnmarshalJSON(strconv.AppendFloat(nil, step, 'f', -1, 64)); err != nil {

@@ -18,6 +18,7 @@ func keptMitigations(backup, current *fsm.State, now int64) (commands []fsm.Comm
 		for _, g := range revertedGuards(restored, env) {
 			commands = append(commands, fsm.EndGuard{Scope: scope, ID: g.ID, Verdict: guardrule.RepeatRevert(restored, g, now)})
 		}
+		commands = append(commands, loweredSplits(scope, restored, env)...)
 		for _, flag := range env.Flags() {
 			if disabledSince(restored, env, flag) {
 				commands = append(commands, fsm.SetEnabled{Scope: scope, Key: flag.Key})

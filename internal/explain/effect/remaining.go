@@ -71,7 +71,7 @@ func stableDefaultCommand(env *fsm.Environment, f *evaluator.Flag, r *model.Roll
 // RemainingWeight returns the weight with which a default or rule still serves the candidate of a rollout that has returned to its split.
 // Unlike RemainingUsers, it is cheap enough for lists.
 func RemainingWeight(env *fsm.Environment, r *model.Rollout) int {
-	if r.InitialWeight() == 0 {
+	if r.InitialWeight() == 0 && r.Kept == nil {
 		return 0
 	}
 	f := flagAfterStop(env, r)

@@ -195,4 +195,6 @@ const (
 	EventOrigins = 12 // an outcome metric can count only the events of servers
 
 	PlannedDirections = 12 // one-time schedules and requests store their direction, and the leader's notice
+	PartialAborts     = 12 // an abort can store a split that keeps a percentage of the rollout's users
+	SupersededPauses  = 12 // a rollout keeps the manual pauses of the rollout that it supersedes
 )

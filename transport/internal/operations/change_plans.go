@@ -70,6 +70,9 @@ func addPlan(m *hoistv1.ChangedItem, env *fsm.Environment, c *fsm.Change, comman
 		m.After, m.Steps = command.Template.Record(), wire.EncodeSteps(command.Template.Plan.ExpandedSteps())
 	case fsm.TransitionRollout:
 		markAction(m, actionRecord{Move: string(command.Move), Reason: command.Reason})
+		if command.To != nil {
+			addDetails(m, detail(detailSetting, "%s keep the candidate, and no metric watches them any more", *command.To))
+		}
 		if r, ok := env.Rollout(command.ID); ok {
 			if c.Open() {
 				addDetails(m, detail(detailStatus, "last status of the rollout: %s", sentence.Rollout(r, sentence.Hindrances{})))

@@ -2,6 +2,7 @@ package operations
 
 import (
 	"context"
+	"strconv"
 
 	"github.com/hoistflags/hoist/fsm"
 	"github.com/hoistflags/hoist/fsm/model"
@@ -83,13 +84,25 @@ func (rollouts Rollouts) List(caller auth.Caller, r *hoistv1.ListRolloutsRequest
 	return out, nil
 }
 
+// MovePartialAbort is an abort with a percentage. With its own name, an older server rejects it instead of aborting for all users.
+const MovePartialAbort = "abort-to"
+
 // Move performs an operator action such as pause, promote or abort. fsm checks that the current phase permits it. The reason is also the
 // default comment.
 func (rollouts Rollouts) Move(ctx context.Context, req Request, r *hoistv1.MoveRolloutRequest) (*hoistv1.MoveRolloutResponse, error) {
 	req.setDefaultComment(r.GetReason())
 	scope := req.Caller.Scope(r.GetEnvironment())
-	receipt, err := rollouts.write(ctx, req,
-		fixedCommand(fsm.TransitionRollout{Scope: scope, ID: r.GetId(), Move: model.RolloutAction(r.GetMove()), Reason: r.GetReason()}))
+	c := fsm.TransitionRollout{Scope: scope, ID: r.GetId(), Move: model.RolloutAction(r.GetMove()), Reason: r.GetReason()}
+	if r.GetMove() == MovePartialAbort || r.GetTo() != 0 {
+		c.To = new(model.Percent)
+		if err := c.To.UnmarshalJSON(strconv.AppendFloat(nil, r.GetTo(), 'f', -1, 64)); err != nil {
+			return nil, FieldProblem("/to", "rollout.to", err.Error())
+		}
+	}
+	if r.GetMove() == MovePartialAbort {
+		c.Move = model.RolloutActionAbort
+	}
+	receipt, err := rollouts.write(ctx, req, fixedCommand(c))
 	if err != nil {
 		return nil, err
 	}

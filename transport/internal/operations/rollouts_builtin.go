@@ -44,7 +44,7 @@ func (s TemplateStart) builtInPlan(checks builtinplan.Checks) (*model.PlanTempla
 		}
 		previous = weight
 	}
-	if s.NoAnalysis && len(s.Allow) > 0 {
+	if s.NoAnalysis && (len(s.Allow) > 0 || s.Analysis) {
 		return nil, FieldProblem("/allow", "plan.requests", "a rollout without analysis compares no requests; omit one of the two options")
 	}
 	for _, name := range s.Allow {

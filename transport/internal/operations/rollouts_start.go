@@ -120,6 +120,8 @@ type TemplateStart struct {
 	// For the built-in plan: the differences that the release intends, of `4xx`, `redirects`, `abandoned`, `slow` and `other`.
 	// `page-errors` omits the check of the pages' errors.
 	Allow []string `json:"allow,omitempty"`
+	// When a rollout is superseded: check the metric `requests` with exactly `allow`, even if that is empty.
+	Analysis bool `json:"analysis,omitzero"`
 }
 
 // StartFromTemplate builds the plan from the stored template. The state machine decides whether the template's approval covers that plan.
@@ -139,20 +141,16 @@ func (rollouts Rollouts) StartFromTemplate(
 		if err != nil {
 			return nil, err
 		}
-		t, err := in.resolveTemplate(env, func() builtinplan.Checks { return rollouts.chooseChecks(ctx, env, in, opts) })
+		chooseChecks := func() builtinplan.Checks { return rollouts.chooseChecks(ctx, env, in, opts) }
+		c.Plan, c.Template, err = in.resolvePlan(env, opts.Supersede, chooseChecks)
 		if err != nil {
 			return nil, err
 		}
-		c.Plan, err = in.plan(env, t)
-		if err != nil {
-			return nil, err
-		}
-		c.Template = t.Key
 		warnings, err = rollouts.checkPlan(scope.Tenant, c.Plan) // the server's settings may have changed since the template was written
 		if err == nil && opts.Enable {
 			_, err = c.enabling(state, req.Caller)
 		}
-		if err == nil && t.Key == "" {
+		if err == nil && c.Template == "" {
 			err = rollouts.checkCounted(ctx, req, state, env, c)
 		}
 		return c.command(), err
@@ -160,7 +158,48 @@ func (rollouts Rollouts) StartFromTemplate(
 	if err != nil {
 		return nil, err
 	}
-	return rollouts.startResponse(ctx, req, c, model.TemplatePlanName(in.Flag), warnings, receipt)
+	return rollouts.startResponse(ctx, req, c, rollouts.startedPlanName(c, in.Flag, receipt), warnings, receipt)
+}
+
+// startedPlanName returns the name of the plan that a start from a template has used. A superseded plan passes its name on.
+func (rollouts Rollouts) startedPlanName(c rolloutStart, flag string, receipt *hoistv1.Receipt) string {
+	if env, ok := rollouts.store.State().Environment(c.Tenant, c.Environment); ok && receipt.GetReplayed() {
+		for _, r := range env.Rollouts() {
+			if r.Flag == flag && r.Created == receipt.GetRevision() {
+				return r.Plan().Name
+			}
+		}
+	}
+	return cmp.Or(c.Plan, &model.Plan{Name: model.TemplatePlanName(flag)}).Name
+}
+
+// resolvePlan returns the plan of the start, and the key of the template that it comes from, if any.
+func (s TemplateStart) resolvePlan(
+	env *fsm.Environment, supersedes bool, chooseChecks func() builtinplan.Checks,
+) (p *model.Plan, template string, err error) {
+	if s.Variant != "" && s.Value != nil {
+		return nil, "", FieldProblem("/variant", "rollout.target", variantOrValue)
+	}
+	if supersedes {
+		if r, err := s.supersededRollout(env); err != nil {
+			return nil, "", err
+		} else if r != nil {
+			p, err = s.changedPlan(r, chooseChecks)
+			return p, r.Template, err
+		}
+	}
+	t, err := s.resolveTemplate(env, chooseChecks)
+	if err != nil {
+		return nil, "", err
+	}
+	if p, err = s.plan(env, t); err != nil {
+		return nil, "", err
+	}
+	isApproved := t.Key != "" && env.Policy().InForce(env.Key(), "").Rollouts == model.RolloutsTemplates // only with its own attribute
+	if s.Template == "" && p.Target.By == "" && !isApproved {
+		p.Target.By = stoppedAttribute(env, p)
+	}
+	return p, t.Key, nil
 }
 
 // startResponse completes the response to a successful start of the named plan. c has no plan if a start from a template was replayed.
@@ -213,8 +252,6 @@ func runningRollout(env *fsm.Environment, plan *model.Plan, name string, revisio
 // plan returns the template's plan with the request's changes.
 func (s TemplateStart) plan(env *fsm.Environment, t *model.PlanTemplate) (*model.Plan, error) {
 	switch {
-	case s.Variant != "" && s.Value != nil:
-		return nil, FieldProblem("/variant", "rollout.target", variantOrValue)
 	case t.Key == "" && len(s.Args) > 0:
 		return nil, FieldProblem("/args", "template.argument", "the built-in plan has no arguments; name a template")
 	case s.Variant == "" && s.Value == nil:
@@ -225,15 +262,20 @@ func (s TemplateStart) plan(env *fsm.Environment, t *model.PlanTemplate) (*model
 		s.Variant = variant
 	}
 	p := t.PlanFor(s.Flag, s.Controls, model.PlanTarget{Variant: s.Variant, Value: s.Value, By: s.By})
-	for _, name := range slices.Sorted(maps.Keys(s.Args)) {
+	return p, setArguments(p, "template "+t.Key, s.Args)
+}
+
+// setArguments replaces arguments in a plan that has its own map of them. source names the plan in an error.
+func setArguments(p *model.Plan, source string, args map[string]string) error {
+	for _, name := range slices.Sorted(maps.Keys(args)) {
 		if _, ok := p.Analysis.Args[name]; !ok {
-			return nil, FieldProblem("/args", "template.argument",
-				fmt.Sprintf("template %s has no argument %.64q; its analysis.args has: %s",
-					t.Key, name, cmp.Or(strings.Join(slices.Sorted(maps.Keys(p.Analysis.Args)), ", "), "none")))
+			return FieldProblem("/args", "template.argument",
+				fmt.Sprintf("%s has no argument %.64q; its analysis.args has: %s",
+					source, name, cmp.Or(strings.Join(slices.Sorted(maps.Keys(p.Analysis.Args)), ", "), "none")))
 		}
-		p.Analysis.Args[name] = s.Args[name]
+		p.Analysis.Args[name] = args[name]
 	}
-	return p, nil
+	return nil
 }
 
 // checkPlan validates a decoded plan as Plans.Parse validates a document, and returns its warnings.

@@ -1,6 +1,7 @@
 package restapi
 
 import (
+	"cmp"
 	"context"
 	"slices"
 
@@ -114,6 +115,9 @@ type rolloutActionRequest struct {
 	Reason string `json:"reason,omitempty"`
 	// If true, the action `promote` skips all remaining steps instead of only the current step.
 	Full bool `json:"full,omitzero"`
+	// For the action `abort`: the percentage that keeps the new variant, as a split of the flag. It is below 100, and at most the served
+	// percentage.
+	To *float64 `json:"to,omitzero"`
 }
 
 // act performs an action. The body can have a reason, and for promote `"full": true`.
@@ -132,11 +136,15 @@ func (a rolloutAPI) act(ctx context.Context, r *rest.Call) (*rest.Reply, error) 
 	if in.Full && move == "promote" {
 		move = string(model.RolloutActionPromoteFull)
 	}
+	if in.To != nil && move == "abort" {
+		move = operations.MovePartialAbort
+	}
 	out, err := a.ops.Move(ctx, newRequest(r), &hoistv1.MoveRolloutRequest{
 		Environment: r.HTTP.URL.Query().Get("environment"),
 		Id:          r.HTTP.PathValue("id"),
 		Move:        move,
 		Reason:      in.Reason,
+		To:          *cmp.Or(in.To, new(0.0)),
 	})
 	if err != nil {
 		return nil, err

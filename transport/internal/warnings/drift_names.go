@@ -203,10 +203,14 @@ func (n *driftNamer) automaticWriter(flag string, w drift.Write) (writer, action
 	case fsm.AdvanceSchedule{}.Verb():
 		return "a schedule", "wrote it"
 	}
+	action = "completed"
+	if w.Verb == (fsm.TransitionRollout{Move: model.RolloutActionAbort}).Verb() {
+		action = "ended there"
+	}
 	for _, r := range n.env.Rollouts() {
 		if r.Flag == flag && r.Revision == w.Revision {
-			return "rollout " + r.ID, "completed"
+			return "rollout " + r.ID, action
 		}
 	}
-	return "a rollout", "completed"
+	return "a rollout", action
 }

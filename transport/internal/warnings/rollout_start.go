@@ -39,7 +39,7 @@ func previousRolloutWarning(before *fsm.Environment, r *model.Rollout) problem.L
 	switch {
 	case last == nil:
 		return nil
-	case last.Phase == model.PhaseAborted:
+	case last.Phase == model.PhaseAborted && (last.Kept == nil || r.Split == nil): // otherwise it continues a partial abort
 		byWhom := strings.TrimSuffix(strings.TrimPrefix(sentence.Rollout(last, sentence.Hindrances{}), "Aborted "), ".")
 		warning = problem.New(problem.AbortedBefore, "this repeats rollout %s, which was aborted at %s %s",
 			last.ID, problem.TimeText(last.EndedAt), byWhom).WithTime(last.EndedAt)

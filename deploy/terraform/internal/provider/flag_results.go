@@ -20,6 +20,7 @@ import (
 // resultVerbs maps the verbs of the versions that are results to their sources.
 var resultVerbs = map[string]string{
 	"rollout." + string(model.RolloutActionComplete): "A rollout",
+	"rollout." + string(model.RolloutActionAbort):    "A rollout",
 	"experiment." + string(model.ExperimentShip):     "An experiment",
 	"schedule.move": "A schedule",
 }

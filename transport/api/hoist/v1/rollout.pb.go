@@ -2281,7 +2281,8 @@ type StartRolloutRequest struct {
 	Environment string                 `protobuf:"bytes,1,opt,name=environment,proto3" json:"environment,omitempty"`
 	// The plan in YAML or JSON. Excludes from_template.
 	Plan string `protobuf:"bytes,2,opt,name=plan,proto3" json:"plan,omitempty"`
-	// Replace a live rollout that controls the same default or rule.
+	// Replace a live rollout that controls the same default or rule. With the same candidate its manual pause
+	// stays, and a from_template that names no template changes only the named fields of its plan.
 	Supersede    bool           `protobuf:"varint,3,opt,name=supersede,proto3" json:"supersede,omitempty"`
 	FromTemplate *TemplateStart `protobuf:"bytes,4,opt,name=from_template,json=fromTemplate,proto3" json:"from_template,omitempty"`
 	// If the flag is disabled, the same write enables it, and sets its default and the controlled rule to
@@ -2388,9 +2389,10 @@ type TemplateStart struct {
 	Hold string `protobuf:"bytes,9,opt,name=hold,proto3" json:"hold,omitempty"`
 	// For the built-in plan: advance by time alone, without the metric `requests`.
 	NoAnalysis bool `protobuf:"varint,10,opt,name=no_analysis,json=noAnalysis,proto3" json:"no_analysis,omitempty"`
-	// For the built-in plan: the differences that the release intends, of 4xx, redirects, abandoned, slow and other. page-errors
-	// omits the check of the pages' errors.
-	Allow         []string `protobuf:"bytes,11,rep,name=allow,proto3" json:"allow,omitempty"`
+	// For the built-in plan: the differences that the release intends, of 4xx, redirects, abandoned, slow and other.
+	Allow []string `protobuf:"bytes,11,rep,name=allow,proto3" json:"allow,omitempty"`
+	// With supersede: check the metric `requests` with exactly `allow`, even if that is empty.
+	Analysis      bool `protobuf:"varint,120,opt,name=analysis,proto3" json:"analysis,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -2500,6 +2502,13 @@ func (x *TemplateStart) GetAllow() []string {
 		return x.Allow
 	}
 	return nil
+}
+
+func (x *TemplateStart) GetAnalysis() bool {
+	if x != nil {
+		return x.Analysis
+	}
+	return false
 }
 
 // RolloutProbe is the result of running one query of a plan in a dry run.
@@ -3430,10 +3439,12 @@ type MoveRolloutRequest struct {
 	state       protoimpl.MessageState `protogen:"open.v1"`
 	Environment string                 `protobuf:"bytes,1,opt,name=environment,proto3" json:"environment,omitempty"`
 	Id          string                 `protobuf:"bytes,2,opt,name=id,proto3" json:"id,omitempty"`
-	// pause, resume, promote, promote-full, skip, approve, abort, dismiss, retry.
+	// pause, resume, promote, promote-full, skip, approve, abort, abort-to, dismiss, retry.
 	Move string `protobuf:"bytes,3,opt,name=move,proto3" json:"move,omitempty"`
 	// Required by promote-full and skip, which bypass steps of the plan.
-	Reason        string        `protobuf:"bytes,4,opt,name=reason,proto3" json:"reason,omitempty"`
+	Reason string `protobuf:"bytes,4,opt,name=reason,proto3" json:"reason,omitempty"`
+	// For abort-to: the percentage that keeps the candidate, as a split of the flag. It is below 100, and at most the served weight.
+	To            float64       `protobuf:"fixed64,120,opt,name=to,proto3" json:"to,omitempty"`
 	Write         *WriteOptions `protobuf:"bytes,15,opt,name=write,proto3" json:"write,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -3495,6 +3506,13 @@ func (x *MoveRolloutRequest) GetReason() string {
 		return x.Reason
 	}
 	return ""
+}
+
+func (x *MoveRolloutRequest) GetTo() float64 {
+	if x != nil {
+		return x.To
+	}
+	return 0
 }
 
 func (x *MoveRolloutRequest) GetWrite() *WriteOptions {
@@ -4226,7 +4244,7 @@ const file_hoist_v1_rollout_proto_rawDesc = "" +
 	"\tsupersede\x18\x03 \x01(\bR\tsupersede\x12<\n" +
 	"\rfrom_template\x18\x04 \x01(\v2\x17.hoist.v1.TemplateStartR\ffromTemplate\x12\x16\n" +
 	"\x06enable\x18\x05 \x01(\bR\x06enable\x12,\n" +
-	"\x05write\x18\x0f \x01(\v2\x16.hoist.v1.WriteOptionsR\x05write\"\x84\x03\n" +
+	"\x05write\x18\x0f \x01(\v2\x16.hoist.v1.WriteOptionsR\x05write\"\xa0\x03\n" +
 	"\rTemplateStart\x12\x1a\n" +
 	"\btemplate\x18\x01 \x01(\tR\btemplate\x12\x12\n" +
 	"\x04flag\x18\x02 \x01(\tR\x04flag\x12\x18\n" +
@@ -4240,7 +4258,8 @@ const file_hoist_v1_rollout_proto_rawDesc = "" +
 	"\vno_analysis\x18\n" +
 	" \x01(\bR\n" +
 	"noAnalysis\x12\x14\n" +
-	"\x05allow\x18\v \x03(\tR\x05allow\x1a7\n" +
+	"\x05allow\x18\v \x03(\tR\x05allow\x12\x1a\n" +
+	"\banalysis\x18x \x01(\bR\banalysis\x1a7\n" +
 	"\tArgsEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
 	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"\x85\x02\n" +
@@ -4308,12 +4327,13 @@ const file_hoist_v1_rollout_proto_rawDesc = "" +
 	"\x04read\x18\x0f \x01(\v2\x15.hoist.v1.ReadOptionsR\x04read\"u\n" +
 	"\x14ListRolloutsResponse\x12-\n" +
 	"\brollouts\x18\x01 \x03(\v2\x11.hoist.v1.RolloutR\brollouts\x12.\n" +
-	"\bposition\x18\x0f \x01(\v2\x12.hoist.v1.PositionR\bposition\"\xa0\x01\n" +
+	"\bposition\x18\x0f \x01(\v2\x12.hoist.v1.PositionR\bposition\"\xb0\x01\n" +
 	"\x12MoveRolloutRequest\x12 \n" +
 	"\venvironment\x18\x01 \x01(\tR\venvironment\x12\x0e\n" +
 	"\x02id\x18\x02 \x01(\tR\x02id\x12\x12\n" +
 	"\x04move\x18\x03 \x01(\tR\x04move\x12\x16\n" +
-	"\x06reason\x18\x04 \x01(\tR\x06reason\x12,\n" +
+	"\x06reason\x18\x04 \x01(\tR\x06reason\x12\x0e\n" +
+	"\x02to\x18x \x01(\x01R\x02to\x12,\n" +
 	"\x05write\x18\x0f \x01(\v2\x16.hoist.v1.WriteOptionsR\x05write\"o\n" +
 	"\x13MoveRolloutResponse\x12+\n" +
 	"\arollout\x18\x01 \x01(\v2\x11.hoist.v1.RolloutR\arollout\x12+\n" +

@@ -28,7 +28,7 @@ func Rollout(a *command.App) *cobra.Command {
 		rolloutPromoteCommand(a),
 		rolloutActionCommand(a, "skip", "Skip the next step; requires --reason and is recorded as a manual override", "advanced"),
 		rolloutActionCommand(a, "approve", "Approve the step that awaits approval; the user who started the rollout cannot", "approved"),
-		rolloutActionCommand(a, "abort", "Abort a rollout: immediately serve the flag's definition again", "aborted"),
+		rolloutAbortCommand(a),
 		rolloutActionCommand(a, "retry", "Restart an aborted or rolled back rollout at its first step", "restarted"),
 		rolloutActionCommand(a, "dismiss", "End the preview that an aborted blue-green rollout kept", "dismissed"))
 }

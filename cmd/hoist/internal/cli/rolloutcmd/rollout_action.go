@@ -4,12 +4,14 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/spf13/cobra"
 
 	"github.com/hoistflags/hoist/cmd/hoist/internal/command"
 	"github.com/hoistflags/hoist/cmd/hoist/internal/failure"
+	"github.com/hoistflags/hoist/cmd/hoist/internal/input"
 	"github.com/hoistflags/hoist/cmd/hoist/internal/remote"
 	"github.com/hoistflags/hoist/fsm"
 	"github.com/hoistflags/hoist/fsm/model"
@@ -18,18 +20,56 @@ import (
 
 // rolloutActionCommand returns the command for one manual transition.
 func rolloutActionCommand(a *command.App, action, short, pastTense string) *cobra.Command {
-	var reason string
+	move := &hoistv1.MoveRolloutRequest{}
 	c := &cobra.Command{
 		Use:     action + " ID",
 		Short:   short,
 		Example: "  hoist rollout " + action + ` checkout-42 --reason "requested by support"`,
 	}
-	c.Flags().StringVar(&reason, "reason", "", "reason, recorded with the rollout and in the audit log")
-	return withRolloutAction(a, c, func() string { return action }, &reason, pastTense)
+	c.Flags().StringVar(&move.Reason, "reason", "", "reason, recorded with the rollout and in the audit log")
+	return withRolloutAction(a, c, func() string { return action }, move, pastTense)
+}
+
+// partialAbort is the action of the API for an abort with a percentage.
+const partialAbort = "abort-to"
+
+func rolloutAbortCommand(a *command.App) *cobra.Command {
+	move := &hoistv1.MoveRolloutRequest{}
+	c := &cobra.Command{
+		Use:   "abort ID",
+		Short: "Abort a rollout: immediately serve the flag's definition again",
+		Long: `End a rollout, and immediately serve the flag's definition again.
+
+--to lowers the rollout, or ends it where it is: the same write stores a split in which that percentage keeps the candidate. A later start
+continues with those users. In a protected environment, --to needs --change TITLE, or an operator with --reason.`,
+		Example: "  hoist rollout abort checkout-42 --reason \"requested by support\"\n  hoist rollout abort checkout-42 --to 10%",
+	}
+	c.Flags().StringVar(&move.Reason, "reason", "", "reason, recorded with the rollout and in the audit log")
+	to := c.Flags().String("to", "", "the percentage that keeps the candidate; at most the served percentage, and below 100")
+	c = withRolloutAction(a, c, func() string {
+		if c.Flags().Changed("to") {
+			return partialAbort
+		}
+		return "abort"
+	}, move, "aborted")
+	abort := c.RunE
+	c.RunE = func(cmd *cobra.Command, args []string) error {
+		if cmd.Flags().Changed("to") {
+			percentage, err := input.ParsePercent(*to)
+			if err != nil {
+				return failure.Usage(cmd, "invalid --to %q: expected a percentage, such as 10%%", *to)
+			}
+			move.To = percentage
+		} else if slices.ContainsFunc([]string{"change", "edit-change", "start-at"}, cmd.Flags().Changed) {
+			return failure.Usage(cmd, "a plain abort is always immediate; only an abort with --to can go into a change request")
+		}
+		return abort(cmd, args)
+	}
+	return c
 }
 
 func rolloutPromoteCommand(a *command.App) *cobra.Command {
-	var reason string
+	move := &hoistv1.MoveRolloutRequest{}
 	var full bool
 	c := &cobra.Command{
 		Use:   "promote ID",
@@ -40,19 +80,21 @@ and is recorded as a manual override.
 --wait waits only for the servers to apply the write. To wait for the result of the rollout, run hoist rollout status ID --wait.`,
 		Example: "  hoist rollout promote checkout-42\n  hoist rollout promote checkout-42 --full --reason \"verified by hand\"",
 	}
-	c.Flags().StringVar(&reason, "reason", "", "reason, recorded with the rollout and in the audit log")
+	c.Flags().StringVar(&move.Reason, "reason", "", "reason, recorded with the rollout and in the audit log")
 	c.Flags().BoolVar(&full, "full", false, "complete the rollout immediately, skipping the remaining steps")
 	return withRolloutAction(a, c, func() string {
 		if full {
 			return "promote-full"
 		}
 		return "promote"
-	}, &reason, "promoted")
+	}, move, "promoted")
 }
 
-// withRolloutAction makes c perform a rollout transition. move is a function because it may depend on options, which are parsed only when
-// the command runs.
-func withRolloutAction(a *command.App, c *cobra.Command, action func() string, reason *string, pastTense string) *cobra.Command {
+// withRolloutAction makes c perform a rollout transition. action is a function because it may depend on options, which are parsed only when
+// the command runs. options has the fields that they set.
+func withRolloutAction(
+	a *command.App, c *cobra.Command, action func() string, options *hoistv1.MoveRolloutRequest, pastTense string,
+) *cobra.Command {
 	var w *command.Writing
 	c.Args = command.Takes("ID")
 	c.RunE = a.Connected(func(ctx context.Context, n *remote.Node, args []string) error {
@@ -70,7 +112,8 @@ func withRolloutAction(a *command.App, c *cobra.Command, action func() string, r
 				Environment: n.Environment,
 				Id:          args[0],
 				Move:        action(),
-				Reason:      *reason,
+				Reason:      options.GetReason(),
+				To:          options.GetTo(),
 				Write:       o,
 			})
 		})
@@ -113,7 +156,10 @@ func withRolloutAction(a *command.App, c *cobra.Command, action func() string, r
 			a.Notef("note: the rollout continues and can still fail; --wait has only waited for the servers to apply this write")
 			a.Notef("to wait for its result: hoist rollout status %s --wait -e %s%s", r.GetId(), n.Environment, a.Target.Options)
 		}
-		if r := response.GetRollout(); isApplied && command.RemovalCommand(r) != "" {
+		if r := response.GetRollout(); isApplied && action() == partialAbort {
+			a.Notef("note: %v %% keep %q, and no metric watches flag %s any more", options.GetTo(), r.GetCandidate(), r.GetFlag())
+			a.Notef("to continue with those users: hoist rollout retry %s%s", r.GetId(), a.ScopedOptions())
+		} else if isApplied && command.RemovalCommand(r) != "" {
 			a.Notef("note: %s", r.GetOutcome())
 			a.Notef("to take it from those users too: %s%s", command.RemovalCommand(r), a.Target.Options)
 		}
@@ -124,7 +170,11 @@ func withRolloutAction(a *command.App, c *cobra.Command, action func() string, r
 		}
 		return nil
 	})
-	c, w = a.Changing(c, fsm.TransitionRollout{Move: model.RolloutAction(action())})
+	sends := fsm.TransitionRollout{Move: model.RolloutAction(action())}
+	if c.Flags().Lookup("to") != nil { // it can then go into a change request
+		sends.To = new(model.Percent)
+	}
+	c, w = a.Changing(c, sends)
 	if action() == "retry" {
 		c.Flags().Lookup("wait").Usage = "wait until the rollout ends or needs an operator, and return its result as the exit code"
 	}

@@ -142,7 +142,7 @@ If the flag already serves a percentage, the rollout continues from it and keeps
 	}
 	f := c.Flags()
 	f.StringVarP(&file, "file", "f", "", "plan file in YAML or JSON, or - for standard input")
-	f.BoolVar(&supersede, "supersede", false, "replace the rollout that controls the same rule or default")
+	f.BoolVar(&supersede, "supersede", false, "replace the running rollout; with the same candidate, change only what the options name")
 	f.BoolVar(&enable, "enable", false, "enable a disabled flag in the same write, with its off variant as the default")
 	from.addFlags(c)
 	write = command.WriteFlags(c, fsm.StartRollout{})
@@ -201,6 +201,13 @@ func reportStart(
 		return cmp.Or(a.ShowMessage(started), a.AwaitClients(ctx, n, write, started))
 	}
 	a.Print("rollout %s %s\n", r.GetId(), result)
+	if steps := request.GetFromTemplate().GetSteps(); request.GetSupersede() && len(steps) > 0 && steps[0] < r.GetWeight() {
+		a.Notef("note: the steps below %v %% are omitted; to lower it: hoist rollout abort %s --to PERCENT%s",
+			r.GetWeight(), r.GetId(), a.ScopedOptions())
+	}
+	if r.GetReason() == string(model.ReasonManual) {
+		a.Notef("it is still paused; to continue: hoist rollout resume %s%s", r.GetId(), a.ScopedOptions())
+	}
 	a.Notef("to watch it: hoist rollout watch %s -e %s%s", r.GetId(), n.Environment, a.Target.Options)
 	return a.AwaitClients(ctx, n, write, started)
 }

@@ -97,6 +97,7 @@ func (o *templateOptions) message(cmd *cobra.Command, n *remote.Node) (*hoistv1.
 		Hold:       o.hold,
 		NoAnalysis: o.noAnalysis,
 		Allow:      o.allow,
+		Analysis:   !o.noAnalysis && (cmd.Flags().Changed("no-analysis") || cmd.Flags().Changed("allow")),
 	}
 	for _, step := range o.steps {
 		var weight model.Percent

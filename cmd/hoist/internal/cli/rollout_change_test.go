@@ -1,0 +1,41 @@
+package cli
+
+import (
+	"regexp"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+)
+
+func writeSearchFile(t *testing.T, serve string) string {
+	return writeTempFile(t, "flags.yaml", `flags: [{key: search, type: boolean, enabled: true, default: `+serve+`}]`)
+}
+
+func TestDiff_CheckFailsOnlyIfAnApplyWould(t *testing.T) {
+	t.Parallel()
+	startDevServer(t)
+	mustRun(t, "apply", writeSearchFile(t, `"off"`))
+	edited := writeSearchFile(t, `{split: {"on": 40%, "off": 60%}}`)
+	require.Equal(t, 8, runHoist(t, "", "diff", edited, "--check").Code)
+
+	outputOf(t, "rollout start search --no-analysis")
+	require.Equal(t, 8, runHoist(t, "", "diff", edited).Code)
+	result := runHoist(t, "", "diff", edited, "--check", "-o", "markdown")
+	require.Equal(t, 5, result.Code)
+	require.Regexp(t, "^### .*\n\n\\*\\*Applying these files would fail.*\n\n```text\n.* controls its default", result.Stdout)
+}
+
+func TestRolloutAbort_KeepsAPercentageAcrossAnApply(t *testing.T) {
+	t.Parallel()
+	startDevServer(t)
+	file := writeSearchFile(t, `"off"`)
+	mustRun(t, "apply", file)
+	outputOf(t, "rollout start search --no-analysis --steps 25,100")
+	aborted := outputOf(t, "rollout abort search --to 10%")
+	require.Contains(t, aborted, "no metric watches")
+	mustRun(t, "apply", file)
+	require.Contains(t, outputOf(t, "rollout status search"), "aborted at 10%")
+	require.NotContains(t, outputOf(t, "rollout start search --no-analysis --dry-run"), "this repeats")
+	outputOf(t, regexp.MustCompile(`rollout retry \S+`).FindString(aborted))
+	require.Contains(t, outputOf(t, "rollout start search --supersede --steps 10,50"), "--to PERCENT")
+}

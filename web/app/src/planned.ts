@@ -21,6 +21,8 @@ export interface PlannedChange {
   target?: string;
   /** Why it will not happen as things stand, or undefined if it will. */
   obstacle?: string;
+  /** Why it will do less than its author was shown. */
+  notice?: string;
 }
 
 /** describeSchedule describes the action of a schedule. quote marks a variant or a key; flag supplies the name of a rule. */
@@ -97,6 +99,7 @@ function plannedSchedules(schedules: ScheduleJson[], flag: FlagJson | undefined)
     schedules,
     target: action === "REMOVE_TARGET" ? (targetValue as string) : undefined,
     obstacle,
+    notice: schedules.find((s) => s.notice)?.notice,
   };
 }
 
@@ -108,6 +111,7 @@ function plannedRequest(c: ChangeJson): PlannedChange[] {
     what: (c.title ?? "").replaceAll("`", "'"),
     review: c.id,
     obstacle: isBlocked(c) ? "blocked" : isScheduled ? undefined : notApproved,
+    notice: c.notice,
   };
   return isScheduled || startsLater(c) ? [change] : [];
 }

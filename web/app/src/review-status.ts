@@ -51,6 +51,12 @@ export function reviewStatus(c: ChangeJson): string {
   if (failedGuard && (c.status === "APPLIED" || c.status === "COMPLETED")) {
     return failedGuard;
   }
+  if (c.notice && c.status === "SCHEDULED") {
+    return "Scheduled, weakened";
+  }
+  if (c.notice && c.status === "APPROVED") {
+    return "Approved, weakened";
+  }
   if (c.kind === "review" && c.status === "APPROVED") {
     return "Reviewed";
   }
@@ -140,6 +146,7 @@ export function promotionAsChange(p: PromotionJson): ChangeJson {
     revision,
     createdAt,
     blockers,
+    notice: p.notice,
     allowed,
     approvals,
     requiredApprovals,

@@ -12,11 +12,17 @@ export const plannedChangesOf = (env: string, key: string): PlannedChange[] =>
     reviews.value.filter((c) => c.environment === env && c.writtenFlags?.includes(key)),
   );
 
-const outlook = (obstacle?: string) =>
-  obstacle === notApproved ? "Waiting for approval" : obstacle ? `Will not run: ${obstacle}` : "Will run";
+const outlook = ({ obstacle, notice }: PlannedChange) =>
+  obstacle === notApproved ? "Waiting for approval" : obstacle ? `Will not run: ${obstacle}` : notice ? `Weakened: ${notice}` : "Will run";
 
-/** Outlook reports whether a planned change will happen. */
-export const Outlook = ({ obstacle }: { obstacle?: string }) => <span class={obstacle ? "badge wait" : "badge"}>{outlook(obstacle)}</span>;
+export const needsAttention = (change: PlannedChange) => Boolean(change.obstacle || change.notice);
+
+/** Outlook reports whether a planned change will happen as planned. */
+export const Outlook = ({ of }: { of: PlannedChange }) => (
+  <span class={needsAttention(of) ? "badge wait" : "badge"} title={of.notice}>
+    {of.notice && !of.obstacle ? "Weakened" : outlook(of)}
+  </span>
+);
 
 /** PlannedList shows the time of each change, what it does, and by default whether it will happen. */
 export function PlannedList({ changes, withOutlook = true }: { changes: PlannedChange[]; withOutlook?: boolean }) {
@@ -25,7 +31,7 @@ export function PlannedList({ changes, withOutlook = true }: { changes: PlannedC
       {changes.map((change) => (
         <li key={change.causes[0]}>
           <p class="small">
-            <b>{change.at ? formatInstant(change.at) : "Recurring"}</b> {withOutlook && <Outlook obstacle={change.obstacle} />}
+            <b>{change.at ? formatInstant(change.at) : "Recurring"}</b> {(withOutlook || change.notice) && <Outlook of={change} />}
           </p>
           <p>{change.review ? <a href={screen({ review: change.review })}>{change.what}</a> : <CodeText text={change.what} />}</p>
         </li>
@@ -37,18 +43,18 @@ export function PlannedList({ changes, withOutlook = true }: { changes: PlannedC
 /** PlannedMark shows the day of a flag's next planned change. A change that will not run takes precedence, because it needs attention. */
 export function PlannedMark({ env, flag }: { env: string; flag: string }) {
   const changes = plannedChangesOf(env, flag);
-  const change = changes.find((c) => c.obstacle) ?? changes.find((c) => c.at);
+  const change = changes.find(needsAttention) ?? changes.find((c) => c.at);
   const launch = flags.value.get(env)?.get(flag)?.servesFrom;
   // The status label beside the mark already has the day of a launch.
-  const repeatsStatus = launch && change?.at && !change.obstacle && formatLocalDay(launch) === formatLocalDay(change.at);
+  const repeatsStatus = launch && change?.at && !needsAttention(change) && formatLocalDay(launch) === formatLocalDay(change.at);
   return change && !repeatsStatus ? (
     <span
-      class={change.obstacle ? "planned-mark badge wait" : "planned-mark badge"}
-      title={`${change.what.replaceAll("`", "")}. ${outlook(change.obstacle)}.`}
+      class={needsAttention(change) ? "planned-mark badge wait" : "planned-mark badge"}
+      title={`${change.what.replaceAll("`", "")}. ${outlook(change)}.`}
     >
-      <Icon name={change.obstacle ? "warn" : "clock"} />
+      <Icon name={needsAttention(change) ? "warn" : "clock"} />
       {change.at ? formatLocalDay(change.at) : "Recurring"}
-      <span class="hide">: planned change. {outlook(change.obstacle)}.</span>
+      <span class="hide">: planned change. {outlook(change)}.</span>
     </span>
   ) : null;
 }

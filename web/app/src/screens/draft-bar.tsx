@@ -96,7 +96,8 @@ export function DraftBar({
   const summary = usePublishedHeight("--draft-bar-height");
   const bar = useFocusReturn();
   const failures = failedBefore(warnings);
-  const general = warnings.filter((w) => !w.field && !failures.includes(w));
+  const weakened = warnings.filter((w) => w.code === "weakened");
+  const general = warnings.filter((w) => !w.field && !failures.includes(w) && !weakened.includes(w));
   const loud = risky || failures.length > 0;
   return (
     <section class={`draft-bar${open ? " open" : ""}${loud ? " risky" : ""}`} aria-labelledby="unsaved" ref={bar}>
@@ -129,6 +130,15 @@ export function DraftBar({
         </div>
         <div class="draft-notices">
           <FailedBefore warnings={failures} />
+          {weakened.length > 0 && (
+            <ul class="facts" aria-label="Planned changes">
+              {weakened.map((warning) => (
+                <Fact key={warning.message} icon="warn">
+                  {describeWarning(warning)}
+                </Fact>
+              ))}
+            </ul>
+          )}
           {notices}
           <ErrorMessage text={error} reveal />
         </div>

@@ -336,6 +336,7 @@ export function ReviewActions({ change, promotion, acknowledge, edited, done }: 
       <Approvals change={change} promotion={promotion} obstacle={roleObstacle || obstacle} />
       {isBlocked(change) &&
         [...new Set(change.blockers?.map((b) => describeFailure(b.detail ?? b)))].map((text) => <ErrorMessage key={text} text={text} />)}
+      {change.notice && <p class="note">Weakened: {change.notice}.</p>}
       {needsExecutor && (
         <p>
           Because it was revalidated, {actorName(change.author)} or another user who has not approved it must apply it, unless it gets an

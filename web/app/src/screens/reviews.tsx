@@ -34,7 +34,14 @@ import { guardOutcome, guardSubject, isCritical } from "./guards";
 export function StatusBadge({ change }: { change: ChangeJson }) {
   const waits = waitingRequests.value.some((c) => c.id === change.id);
   const hasFailed = change.status === "FAILED" || reviewStatus(change) === failingAndLive;
-  const kind = isBlocked(change) || hasFailed ? "harm" : waits ? "wait" : allows(change, "apply") ? "live" : "";
+  const kind =
+    isBlocked(change) || hasFailed
+      ? "harm"
+      : waits || (change.notice && !change.executedAt)
+        ? "wait"
+        : allows(change, "apply")
+          ? "live"
+          : "";
   return <span class={`badge ${kind}`}>{reviewStatus(change)}</span>;
 }
 

@@ -11,6 +11,7 @@ import { rolloutStatus } from "../rollout-text";
 import { percent } from "../served";
 import { currentEnv, flags, self } from "../store";
 import { dryRun, isProtected, launchesNeedApproval, showProposal, write } from "../write";
+import { canKeepUsers, describeKept, KeptField, keptPercent } from "./abort-to";
 import { MoveEffect } from "./move-effect";
 
 type Move = "pause" | "resume" | "promote" | "approve" | "abort" | "retry" | "skip" | "promote-full" | "dismiss";
@@ -81,9 +82,11 @@ export function confirmMove(r: RolloutJson, name: Move, then?: Then): void {
   const mayNeedApproval = launchesNeedApproval(env) && ["resume", "promote", "retry", "skip", "promote-full"].includes(name);
   const isRetry = name === "retry";
   const proposes = signal(isRetry && (policyOf(env)?.rollouts === "approval" || (isProtected(env) && r.plan?.analysis === "none")));
-  const request = { environment: env, id: r.id, move: name };
+  const kept = signal("");
+  const keeps = () => kept.value.trim() !== "";
+  const request = () => ({ environment: env, id: r.id, move: name, ...(keeps() && { move: "abort-to", to: keptPercent(r, kept.value) }) });
   const preview = async () => {
-    const written = await dryRun("RolloutService/Move", { ...request, reason: "Dry run" });
+    const written = await dryRun("RolloutService/Move", { ...request(), reason: "Dry run" });
     if (!isRetry) {
       return written;
     }
@@ -93,8 +96,12 @@ export function confirmMove(r: RolloutJson, name: Move, then?: Then): void {
   };
   openDialog({
     title: `${m.action}: ${r.flag}?`,
-    effect: () => <MoveEffect dryRun={preview} />,
+    effect: () => <MoveEffect dryRun={preview} inputs={[kept.value]} />,
+    more: name === "abort" && canKeepUsers(r) ? () => <KeptField rollout={r} value={kept} /> : undefined,
     get text() {
+      if (keeps()) {
+        return describeKept(env);
+      }
       const note = mayNeedApproval ? " If this needs approval, a change request is opened instead." : "";
       return m.text(r) + (proposes.value ? " This opens a change request." : note);
     },
@@ -106,7 +113,7 @@ export function confirmMove(r: RolloutJson, name: Move, then?: Then): void {
     act: async (why) => {
       const moved = await write(
         "RolloutService/Move",
-        { ...request, reason: why, write: { comment: why } },
+        { ...request(), reason: why, write: { comment: why } },
         `${m.action}: rollout of ${r.flag}`,
       );
       if (!showProposal(moved.receipt)) {

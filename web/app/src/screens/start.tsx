@@ -4,7 +4,7 @@ import { useMemo, useState } from "preact/hooks";
 import { api } from "../api";
 import type { ChangeJson } from "../api/hoist/v1/change_pb";
 import type { FlagStateJson } from "../api/hoist/v1/flag_pb";
-import type { RolloutOverviewJson } from "../api/hoist/v1/rollout_pb";
+import type { RolloutJson, RolloutOverviewJson } from "../api/hoist/v1/rollout_pb";
 import type { TemplateJson } from "../api/hoist/v1/template_pb";
 import { query, screen } from "../address";
 import { requestOf } from "../change-draft";
@@ -42,7 +42,7 @@ import { isQuery, metricFormOf, metricsOf } from "../plan-metric";
 import { plannedTimes, stagesOf, supersededWeight, withMinWeight } from "../rollout-steps";
 import { percent, shares, valueText } from "../served";
 import { currentEnv, environment, flags, rolloutsOf } from "../store";
-import { parseValue } from "../values";
+import { parsePercent, parseValue } from "../values";
 import { isProtected, launchesNeedApproval } from "../write";
 import { PreviewedEffect } from "./effect";
 import { Frozen, useFreezes } from "./freeze";
@@ -217,6 +217,32 @@ function inputOf(change: ChangeJson): Input {
   return { controls: seat || "default", to, custom, keepsMetrics: true, later: time && toLocalInput(time), comment: "" };
 }
 
+/** inputOfRunning returns the state of the form for a rollout that it may supersede, without the steps that the rollout has passed. */
+function inputOfRunning(r: RolloutJson): Input {
+  const plan = Object.fromEntries(Object.entries(r.plan ?? {}).filter(([field]) => field !== "seat"));
+  const form = planFormOf({ plan, expandedSteps: r.steps });
+  const left = form.steps?.filter((s) => s.segment !== undefined || parsePercent(s.weight) >= Number(r.weight ?? 0));
+  const to = r.value === undefined ? r.candidate : typeof r.value === "string" ? r.value : JSON.stringify(r.value);
+  const custom = left?.length && left.length !== form.steps?.length ? { ...form, steps: left } : form;
+  return { controls: r.seat || "default", to, custom, keepsMetrics: true, comment: "" };
+}
+
+/** loadRunning returns the live rollout of a flag with its plan. Of several, it returns that of the default. */
+async function loadRunning(env: string, flag: string): Promise<RolloutJson | undefined> {
+  const { rollouts = [] } = await api.read("RolloutService/List", { environment: env, flag, live: true });
+  const id = (rollouts.find((r) => (r.seat || "default") === "default") ?? rollouts.at(0))?.id;
+  return id ? (await api.read("RolloutService/Get", { environment: env, id })).rollout : undefined;
+}
+
+/** passedStepError returns why a custom step will not run in a rollout that starts at a weight, or "". */
+function passedStepError({ steps = [] }: PlanForm, minWeight: number, isSuperseding: boolean): string {
+  const isPreset = presets.some((p) => JSON.stringify(p.steps) === JSON.stringify(steps)); // the timeline omits its passed steps
+  const at = isPreset ? -1 : steps.findIndex((s) => s.segment === undefined && parsePercent(s.weight) < minWeight);
+  return at < 0
+    ? ""
+    : `Step ${at + 1} will not run, because ${percent(minWeight)} already get the variant. Remove it${isSuperseding ? ", or lower the rollout with Abort" : ""}.`;
+}
+
 /** loadRequest returns the change request whose rollout of a flag the form edits. */
 async function loadRequest(id: string, env: string, flag: string): Promise<ChangeJson> {
   const { change = {} } = await api.read("ChangeService/Get", { id });
@@ -229,21 +255,31 @@ async function loadRequest(id: string, env: string, flag: string): Promise<Chang
 /** Start waits for the first dry runs, because they can add a metric and warnings. */
 const checking = "Checking the plan…";
 
-function StartForm({ state, catalog, change }: { state: FlagStateJson; catalog: Catalog; change?: ChangeJson }) {
+interface StartFormProps {
+  state: FlagStateJson;
+  catalog: Catalog;
+  change?: ChangeJson;
+  /** The flag's rollout when the form was opened. */
+  live?: RolloutJson;
+}
+
+function StartForm({ state, catalog, change, live }: StartFormProps) {
   const { env, templates } = catalog;
   const edited = change && requestOf(change, true);
   const draft = useFormDraft<Input>(["rollout", env, state.flag?.key ?? "", change?.id ?? "", change?.diffHash ?? ""], () =>
     change
       ? inputOf(change)
-      : {
-          controls: defaultControls(state.flag),
-          custom: newPlanForm(catalog.known.filter((k) => k.isPreselected).map((k) => k.metric)),
-          chosen: templates
-            .filter((t) => t.default)
-            .map(selection)
-            .at(0),
-          comment: "",
-        },
+      : live
+        ? inputOfRunning(live)
+        : {
+            controls: defaultControls(state.flag),
+            custom: newPlanForm(catalog.known.filter((k) => k.isPreselected).map((k) => k.metric)),
+            chosen: templates
+              .filter((t) => t.default)
+              .map(selection)
+              .at(0),
+            comment: "",
+          },
   );
   const { target, splitWeight, error: targetError, fields } = useTarget(state, draft);
   const enable = needsEnabling(state.flag);
@@ -294,7 +330,7 @@ function StartForm({ state, catalog, change }: { state: FlagStateJson; catalog: 
     chosen &&
       !templates.some(isChosen) &&
       `The template ${chosen.template.key} was changed or deleted after you chose it. Choose the steps again.`,
-    chosen ? "" : planError(form),
+    chosen ? "" : planError(form) || passedStepError(form, minWeight, supersede),
     running && !supersede && "Another rollout controls this audience. Supersede it, or abort it first.",
     freezes.length > 0 && later === undefined && !proposes && !edited && "No rollout starts during a freeze. Select “Later”.",
     applications.pending && checking,
@@ -501,7 +537,7 @@ function StartForm({ state, catalog, change }: { state: FlagStateJson; catalog: 
 
 function StartFlag({ env, flagKey, request }: { env: string; flagKey: string; request: string | null }) {
   const loaded = useLoaded(
-    () => Promise.all([loadCatalog(env, flagKey), request ? loadRequest(request, env, flagKey) : undefined]),
+    () => Promise.all([loadCatalog(env, flagKey), request ? loadRequest(request, env, flagKey) : undefined, loadRunning(env, flagKey)]),
     `${env} ${flagKey}`,
   );
   const all = flags.value.get(env);
@@ -536,7 +572,7 @@ function StartFlag({ env, flagKey, request }: { env: string; flagKey: string; re
         </p>
       )}
       <LoadState of={{ ...loaded, data: state && loaded.data }} what="the templates and metrics" />
-      {state && loaded.data && <StartForm state={state} catalog={loaded.data[0]} change={loaded.data[1]} />}
+      {state && loaded.data && <StartForm state={state} catalog={loaded.data[0]} change={loaded.data[1]} live={loaded.data[2]} />}
     </>
   );
 }

@@ -60,7 +60,7 @@ function TimelineEntry({ editor, entry }: { editor: FlagEditor; entry: Entry }) 
             · <Cause of={result} />
           </>
         )}
-        {plan?.obstacle && !(result && plan.review) && <Outlook obstacle={plan.obstacle} />}
+        {plan && (plan.notice || (plan.obstacle && !(result && plan.review))) && <Outlook of={plan} />}
       </p>
       {serves && !(plan && serves.length > maxSentenceLength) && (
         <p>
@@ -73,6 +73,7 @@ function TimelineEntry({ editor, entry }: { editor: FlagEditor; entry: Entry }) 
             {plan.review ? <a href={screen({ review: plan.review })}>{plan.what}</a> : <CodeText text={plan.what} />}
           </p>
           <ErrorMessage text={blocker && `The next run will be skipped: ${blocker}`} />
+          {plan.notice && <p class="small">{capitalized(plan.notice)}.</p>}
           <PlannedActions editor={editor} change={plan} />
         </>
       )}

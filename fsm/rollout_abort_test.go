@@ -96,7 +96,13 @@ func TestPartialAbort_IsKeptByARestore(t *testing.T) {
 	backup, abort := r.store.State(), r.proposalFromAnn(abortTo(id, 10))
 	abort.Comment = "too much load"
 	require.NoError(t, r.apply(abort).Err)
-	amended, err := restore.Amend(backup, r.store.State(), restore.FromSurvivor(time.UnixMilli(r.now)), restore.Options{KeepMitigations: true}, r.now)
+	amended, err := restore.Amend(
+		backup,
+		r.store.State(),
+		restore.FromSurvivor(time.UnixMilli(r.now)),
+		restore.Options{KeepMitigations: true},
+		r.now,
+	)
 	require.NoError(t, err)
 	env, _ := amended.Environment(dev.Tenant, dev.Environment)
 	record, _ := env.Flag("f")

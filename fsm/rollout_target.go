@@ -133,8 +133,8 @@ func (e *Environment) handoverAdvice(x model.Override) messageText {
 	case isRollout && e.removalAction(x.Owner) == model.RolloutActionDismiss:
 		return textf("dismiss that first, which takes the candidate from its preview audience")
 	case isRollout:
-		return textf("to add users, run hoist rollout promote %[1]s, or start it again with --supersede and other --steps; "+
-			"to lower it or end it where it is, run hoist rollout abort %[1]s --to PERCENT; "+
+		return textf("to add users, run hoist rollout promote %s, or start it again with --supersede and other --steps; "+
+			"to lower it or end it where it is, abort it with --to; "+
 			"for any other change, wait or abort that first, which takes the candidate from the users that the rollout has added", id)
 	case s == nil:
 		return textf("end that first, which moves all its users to one variant")

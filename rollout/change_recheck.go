@@ -46,8 +46,13 @@ func (s *session) recheckChanges(now time.Time, state *fsm.State) time.Time {
 		if checked[at] = c.checked[at]; checked[at] == nil {
 			checked[at] = &checkedEnvironment{}
 		}
-		if checked[at].env != env && len(env.WatchedChanges())+len(env.Scheduled()) > 0 {
+		if checked[at].env == env {
+			continue
+		}
+		if len(env.WatchedChanges())+len(env.Scheduled()) > 0 {
 			changed = append(changed, env)
+		} else {
+			checked[at].env = env
 		}
 	}
 	c.checked = checked

@@ -10,7 +10,6 @@ import (
 
 	"github.com/hoistflags/hoist/evaluator"
 	"github.com/hoistflags/hoist/fsm/model"
-	"github.com/hoistflags/hoist/internal/replay/flagrule"
 )
 
 // Move is a change of the variant that some users get.
@@ -63,7 +62,16 @@ func weights(f *evaluator.Flag, target string, isOtherEnabled bool) map[string]i
 	if !f.Enabled && isOtherEnabled {
 		return map[string]int{f.Off: int(model.All)}
 	}
-	return flagrule.WeightsOf(ServeAt(f, target))
+	serve, byVariant := ServeAt(f, target), map[string]int{}
+	if serve.Split == nil {
+		return map[string]int{serve.Variant: int(model.All)}
+	}
+	for _, w := range serve.Split.Weights {
+		if w.Weight > 0 {
+			byVariant[w.Variant] += w.Weight
+		}
+	}
+	return byVariant
 }
 
 // servedAs returns the variants that the users of a weight can get: its own, or those of the later rules and the default.
@@ -74,8 +82,9 @@ func servedAs(f *evaluator.Flag, target, variant string) (variants []string) {
 	}
 	for _, r := range f.Rules[slices.IndexFunc(f.Rules, func(r evaluator.Rule) bool { return r.ID == id })+1:] {
 		if !r.Disabled {
-			variants = append(variants, flagrule.OtherServedVariants(r.Then, "")...)
+			variants = append(variants, slices.Sorted(maps.Keys(weights(f, model.TargetRule+r.ID, false)))...)
 		}
 	}
-	return append(variants, flagrule.OtherServedVariants(ServeAt(f, model.TargetDefault), "")...)
+	variants = append(variants, slices.Sorted(maps.Keys(weights(f, model.TargetDefault, false)))...)
+	return slices.DeleteFunc(variants, func(v string) bool { return v == "" })
 }

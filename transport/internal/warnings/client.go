@@ -188,5 +188,9 @@ func previewWarnings(ctx context.Context, p *changereview.Preview, check writeCh
 			warnings = append(warnings, ofValues...)
 		}
 	}
-	return slices.Concat(applyWarnings(ctx, state, p.Before, p.Change), emptiedStepWarnings(ctx, state, p.Before, p.After, p.Change), warnings)
+	return slices.Concat(
+		applyWarnings(ctx, state, p.Before, p.Change),
+		emptiedStepWarnings(ctx, state, p.Before, p.After, p.Change),
+		warnings,
+	)
 }

@@ -81,12 +81,18 @@ func emptiedStepWarnings(ctx context.Context, state *fsm.State, before, after *f
 	defer cancel()
 	for _, other := range after.ScheduledChanges() {
 		if ctx.Err() != nil {
-			return append(warnings, problem.New(problem.PartialData, "not all scheduled requests were checked, so some may lose their effect"))
+			return append(
+				warnings,
+				problem.New(problem.PartialData, "not all scheduled requests were checked, so some may lose their effect"),
+			)
 		}
 		effect := coverage.Of(state, after, other, time.Now())
 		if other.Notice == "" && effect.Inputs() != state.EffectInputs(before, other) && effect.HasLostEffect() {
-			warnings = append(warnings, problem.New(problem.Weakened, "once this request is applied, %s no longer changes what any user gets",
-				changereview.Name(other)).About(model.ObjectChange, other.ID))
+			warnings = append(
+				warnings,
+				problem.New(problem.Weakened, "once this request is applied, %s no longer changes what any user gets",
+					changereview.Name(other)).About(model.ObjectChange, other.ID),
+			)
 		}
 	}
 	for _, x := range after.Scheduled() {

@@ -30,13 +30,13 @@ test("abort: keeps the percentage that was entered", async (t) => {
   const page = await open(t, `rollout=${(await start("lowered")).id}`);
   await button(page, "Abort").click();
   const field = page.getByLabel("Percentage that keeps it (optional)");
-  await field.fill("30");
+  await typeInto(field, "30");
   await page.getByText(/Enter a percentage of at most 25/).waitFor();
-  await field.fill("10");
+  await typeInto(field, "10");
   await page.locator(".dialog .effect", { hasText: /10.%/ }).waitFor();
   await assertAccessible(page);
   await button(page.locator(".dialog"), "Abort").click();
-  await page.getByRole("heading", { name: "Aborted" }).waitFor();
+  await page.getByRole("heading", { name: /10.% still get/ }).waitFor();
   const { split } = (await hoist.call("FlagService/Get", { ...dev, key: "lowered" })).state.flag.default;
   assert.deepEqual([split.by, Number(split.weights[0].weight)], ["account", 10_000]);
 });
@@ -47,10 +47,7 @@ test("start: begins from the running plan, and rejects a step that will not run"
   await page.getByRole("checkbox", { name: /Supersede/ }).check();
   assert.equal(await page.getByLabel("Bucket by").inputValue(), "account");
   await button(page, "Change the steps").click();
-  await page
-    .getByRole("textbox", { name: /percent/i })
-    .first()
-    .fill("10");
+  await typeInto(page.getByRole("textbox", { name: /percent/i }).first(), "10");
   await page.getByText(/Step 1 will not run, because 25/).waitFor();
 });
 

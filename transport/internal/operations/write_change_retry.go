@@ -80,7 +80,7 @@ func findEqualChange(state *fsm.State, open fsm.OpenChange, req Request) string 
 			!model.SameApprover(c.Author, req.Caller.Actor) || guard != c.Guard && (guard == nil || c.Guard == nil || *guard != *c.Guard) {
 			continue
 		}
-		held, heldErr := fsm.EncodeCommand(fsm.Batch{Scope: open.Scope, Commands: c.Commands(), Record: c.FileRecord()})
+		held, heldErr := fsm.EncodeCommand(fsm.Batch{Scope: open.Scope, Commands: withoutDirections(c.Commands()), Record: c.FileRecord()})
 		sent, sentErr := fsm.EncodeCommand(fsm.Batch{Scope: open.Scope, Commands: open.Commands, Record: open.Record})
 		if heldErr == nil && sentErr == nil && bytes.Equal(held, sent) && (!c.Files || storesItsDefinitions(state, env, c)) &&
 			!slices.ContainsFunc(state.Blockers(env, c, req.Caller.Actor),
@@ -89,6 +89,18 @@ func findEqualChange(state *fsm.State, open fsm.OpenChange, req Request) string 
 		}
 	}
 	return ""
+}
+
+// withoutDirections returns the commands of a request as their author has sent them, before the server gave schedules their directions.
+func withoutDirections(commands []fsm.Command) []fsm.Command {
+	commands = slices.Clone(commands)
+	for i, command := range commands {
+		if put, ok := command.(fsm.PutSchedule); ok {
+			put.Direction = ""
+			commands[i] = put
+		}
+	}
+	return commands
 }
 
 // storesItsDefinitions reports whether applying a request would store its flags and segments as they are. It would not if it were merged

@@ -222,7 +222,8 @@ test("templates: create, use, edit beside a colleague, propose and delete", asyn
   const rollout = await startRollout(page);
   await page.getByRole("link", { name: "fast" }).waitFor();
   await page.goBack();
-  assert.equal(await field(page, "New value").inputValue(), "", "a submitted draft is not restored");
+  assert.equal(await field(page, "New value").inputValue(), "20", "the form begins from the running plan");
+  assert.equal(await page.getByText(/restored/i).count(), 0, "a submitted draft is not restored");
   await page.goForward();
   assert.deepEqual([rollout.template, rollout.value, rollout.weight], ["fast", 20, 10]);
   await page.getByRole("link", { name: "fast" }).click();

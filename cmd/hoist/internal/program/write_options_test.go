@@ -23,7 +23,7 @@ func TestCommands_WritesHaveTheirOptions(t *testing.T) {
 		"flag usage", "flag refs", "flag manifest", "metric sources"}
 	// These write, but no policy rejects them, so they cannot be part of a change request.
 	alwaysDirect := []string{"env", "tenant", "token", "member", "metric", "change", "promotion", "experiment create", "experiment delete",
-		"rollout pause", "rollout abort", "rollout approve", "rollout dismiss", "guard", "notification"}
+		"rollout pause", "rollout approve", "rollout dismiss", "guard", "notification"}
 
 	writes := 0
 	forEachCommand(Commands(), func(c *cobra.Command) {

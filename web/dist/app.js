@@ -1,1 +1,1 @@
-import"./chunk-JJXAN63U.js";
+import"./chunk-OPT77KWD.js";

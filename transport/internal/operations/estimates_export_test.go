@@ -10,3 +10,6 @@ func EstimateCommand(c fsm.Command) int64 {
 	e.addCommands(c)
 	return e.total()
 }
+
+// ChangedPlan needs no counting application, unlike a start.
+var ChangedPlan = TemplateStart.changedPlan

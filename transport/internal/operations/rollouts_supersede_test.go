@@ -7,6 +7,7 @@ import (
 
 	"github.com/hoistflags/hoist/fsm"
 	"github.com/hoistflags/hoist/fsm/model"
+	"github.com/hoistflags/hoist/internal/leader/builtinplan"
 	hoistv1 "github.com/hoistflags/hoist/transport/api/hoist/v1"
 	"github.com/hoistflags/hoist/transport/internal/operations"
 )
@@ -59,4 +60,25 @@ func TestSupersede_DropsNoApprovalStep(t *testing.T) {
 	f.apply(fsm.StartRollout{Scope: dev, Plan: plan})
 	_, err = f.startCheckout(operations.TemplateStart{Steps: []model.Percent{model.All}}, true)
 	require.ErrorContains(t, err, "give a plan file")
+}
+
+func TestSupersede_KeepsPageCheckUnlessItIsAllowed(t *testing.T) {
+	t.Parallel()
+	f := newFixture(t)
+	f.putFlags(dev, checkoutFlagWith(t, checkoutServingOff))
+	plan := builtinplan.Options{Checks: builtinplan.RequestsAndPages}.Template().Plan
+	plan.Name, plan.Flag, plan.Target.Variant = "own-name", "checkout", "on"
+	f.apply(fsm.StartRollout{Scope: dev, Plan: plan})
+	running := func() *model.Plan { return f.env(dev).LiveRollouts()[0].Plan() }
+	change := func(allow ...string) []string {
+		changed, err := operations.ChangedPlan(operations.TemplateStart{Allow: allow}, f.env(dev).LiveRollouts()[0], nil)
+		require.NoError(t, err)
+		f.apply(fsm.StartRollout{Scope: dev, Plan: changed, Supersede: true})
+		return running().Analysis.Background.Metrics[0].Requests.Allowed()
+	}
+
+	require.Equal(t, []string{"4xx"}, change("4xx"))
+	require.Len(t, running().Analysis.Background.Metrics, 2)
+	require.Equal(t, []string{"4xx"}, change(builtinplan.PageErrors))
+	require.Len(t, running().Analysis.Background.Metrics, 1)
 }

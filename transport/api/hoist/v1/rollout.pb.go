@@ -2389,7 +2389,8 @@ type TemplateStart struct {
 	Hold string `protobuf:"bytes,9,opt,name=hold,proto3" json:"hold,omitempty"`
 	// For the built-in plan: advance by time alone, without the metric `requests`.
 	NoAnalysis bool `protobuf:"varint,10,opt,name=no_analysis,json=noAnalysis,proto3" json:"no_analysis,omitempty"`
-	// For the built-in plan: the differences that the release intends, of 4xx, redirects, abandoned, slow and other.
+	// For the built-in plan: the differences that the release intends, of 4xx, redirects, abandoned, slow and other. page-errors
+	// omits the check of the pages' errors.
 	Allow []string `protobuf:"bytes,11,rep,name=allow,proto3" json:"allow,omitempty"`
 	// With supersede: check the metric `requests` with exactly `allow`, even if that is empty.
 	Analysis      bool `protobuf:"varint,120,opt,name=analysis,proto3" json:"analysis,omitempty"`

@@ -1,1 +1,0 @@
-import{b as o,c as r}from"./chunk-246FM4T6.js";import"./chunk-QZKFZOWO.js";import"./chunk-6JZ5EO4O.js";import"./chunk-U6WNYU65.js";import"./chunk-FOLP2H6T.js";import"./chunk-YGRC7WMW.js";import"./chunk-XFP4MYYS.js";import"./chunk-7LDS55AW.js";import"./chunk-UQVJ3SMB.js";import"./chunk-WSINU677.js";import"./chunk-JJXAN63U.js";export{r as Experiments,o as useExperiments};

@@ -1,1 +1,0 @@
-import{Bb as o}from"./chunk-WSINU677.js";import"./chunk-JJXAN63U.js";export{o as Flag};

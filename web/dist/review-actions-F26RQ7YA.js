@@ -1,1 +1,0 @@
-import{a as o,b as r}from"./chunk-VPSIZZ3K.js";import"./chunk-7GP2CROV.js";import"./chunk-XFP4MYYS.js";import"./chunk-VNNQECIG.js";import"./chunk-MVDVVN2Q.js";import"./chunk-7LDS55AW.js";import"./chunk-UQVJ3SMB.js";import"./chunk-WSINU677.js";import"./chunk-JJXAN63U.js";export{r as ReviewActions,o as confirmCancel};

@@ -1,1 +1,0 @@
-import{a as o,b as r,c as m}from"./chunk-VNNQECIG.js";import"./chunk-MVDVVN2Q.js";import"./chunk-7LDS55AW.js";import"./chunk-UQVJ3SMB.js";import"./chunk-WSINU677.js";import"./chunk-JJXAN63U.js";export{o as editActions,r as editAlternative,m as unblockActions};

@@ -36,30 +36,33 @@ func (m *quotaMonitor) update() {
 	m.smallest.Store(&smallest)
 }
 
-// warnBeforeLoad logs a warning if the newest stored snapshot exceeds this server's quota, and reports whether it did. If the load then
-// exhausts the memory, the kernel ends the process, which cannot log the cause any more.
-func (m *quotaMonitor) warnBeforeLoad() bool {
+// warnBeforeLoad logs a warning if the newest stored snapshot exceeds this server's quota, and returns the size of its state, or 0. If
+// the load then exhausts the memory, the kernel ends the process, which cannot log the cause any more.
+func (m *quotaMonitor) warnBeforeLoad() int64 {
 	if m.node.cfg.StateQuota.Bytes == 0 {
-		return false
+		return 0
 	}
 	list, err := m.node.stores.Snapshots.List()
 	if err != nil || len(list) == 0 { // the load reports each error in this function
-		return false
+		return 0
 	}
 	_, content, err := m.node.stores.Snapshots.Open(list[0].ID)
 	if err != nil {
-		return false
+		return 0
 	}
 	summary, err := summarizeCompressed(content, math.MaxUint64, reserveWithoutLimit)
-	return errors.Join(err, content.Close()) == nil && m.warnIfExceeded(summary.Size)
+	if errors.Join(err, content.Close()) != nil {
+		return 0
+	}
+	m.warnIfExceeded(summary.Size)
+	return summary.Size
 }
 
-func (m *quotaMonitor) warnIfExceeded(size int64) bool {
+func (m *quotaMonitor) warnIfExceeded(size int64) {
 	own := m.node.cfg.StateQuota
 	if !own.IsExceededBy(size) {
-		return false
+		return
 	}
 	m.node.log.Warn("the state exceeds this server's quota: writes that grow it are rejected, and the server may run out of memory",
 		"size", quota.FormatSize(size), "quota", quota.FormatSize(own.Bytes), "fix", own.Remedy(size))
-	return true
 }

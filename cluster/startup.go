@@ -163,13 +163,13 @@ func (s startup) loadState() error {
 	s.machine.configuration, s.machine.flushArchives = s.onConfiguration, s.archives.flush
 	s.machine.beforeRestore = func() { s.quota.warnBeforeLoad() }
 	start := time.Now()
-	hasWarned := s.quota.warnBeforeLoad()
+	measured := s.quota.warnBeforeLoad()
 	skipped, err := replay(s.stores, s.machine, max(p.Index, s.stores.Marked))
 	if err != nil {
 		return err
 	}
-	if !hasWarned { // the log can have grown the state
-		s.quota.warnIfExceeded(s.cfg.Store.State().Size())
+	if size := s.cfg.Store.State().Size(); size > measured { // the log has grown the state
+		s.quota.warnIfExceeded(size)
 	}
 	if err := s.setAsideUnloadable(skipped.unloadable); err != nil {
 		return err

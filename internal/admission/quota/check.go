@@ -73,9 +73,9 @@ func (q Quota) MayReject(state *fsm.State, by model.Actor, command fsm.Command, 
 }
 
 func (q Quota) writeError(before, after int64) error {
-	return q.rejection("accept", "the write", q.Remedy(after), fmt.Sprintf(
-		"it would grow the state from %s to %s, and the quota of server %s is %s", FormatSize(before), FormatSize(after), q.Server,
-		FormatSize(q.Bytes)))
+	return rejection(fmt.Sprintf("the write would add %s to a state of %s, and the quota of server %s is %s; %s; "+
+		"kills, undos of flags and deletions still work",
+		FormatSize(after-before), FormatSize(before), q.Server, FormatSize(q.Bytes), q.Remedy(after)))
 }
 
 // CheckRestore returns an error if the state in a backup exceeds both the quota and the running state.
@@ -87,11 +87,10 @@ func (q Quota) CheckRestore(running, restored int64) error {
 	if q.Source != FromSetting {
 		remedy += "; the setting state_quota overrides the quota, at the risk that servers run out of memory"
 	}
-	return q.rejection("restore", "the backup", remedy, fmt.Sprintf(
-		"nothing was restored, because its state has %s and the quota of server %s is %s", FormatSize(restored), q.Server,
-		FormatSize(q.Bytes)))
+	return rejection(fmt.Sprintf("the backup cannot be restored, because its state has %s and the quota of server %s is %s; %s",
+		FormatSize(restored), q.Server, FormatSize(q.Bytes), remedy))
 }
 
-func (Quota) rejection(op, target, remedy, cause string) error {
-	return &model.Error{Kind: KindExceeded, Code: phrase.CodeMemoryNeeded, Op: op, Target: target, Detail: cause + "; " + remedy}
+func rejection(detail string) error {
+	return &model.Error{Kind: KindExceeded, Code: phrase.CodeMemoryNeeded, Detail: detail}
 }

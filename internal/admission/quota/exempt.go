@@ -44,6 +44,8 @@ func isExempt(state *fsm.State, by model.Actor, command fsm.Command) bool {
 		fsm.SetArchived, fsm.DeleteFlag, fsm.DeleteSegment, fsm.DeleteEnvironment, fsm.DeleteTenant, fsm.DeleteExperiment, fsm.DeleteMetric,
 		fsm.DeleteRoute, fsm.DeleteTemplate, fsm.DeleteNotificationTarget:
 		return true
+	case fsm.Restore: // an earlier segment can be as large as the whole quota
+		return c.Object == model.ObjectFlag
 	case fsm.EditMembers:
 		return len(c.Add) == 0
 	case fsm.TransitionRollout:

@@ -138,7 +138,10 @@ func TestGate_RejectsGrowthHoweverItArrives(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			l := newLeader(t)
-			l.mustWrite(putFlag(t, "a", false, ""), fsm.PutSegment{Scope: dev, Segment: &evaluator.Segment{Key: "customers", Include: keys("", 2000)}})
+			l.mustWrite(
+				putFlag(t, "a", false, ""),
+				fsm.PutSegment{Scope: dev, Segment: &evaluator.Segment{Key: "customers", Include: keys("", 2000)}},
+			)
 			actor, command := prepare(l)
 			l.fill()
 			before := l.store.State().Size()
@@ -155,12 +158,18 @@ func TestGate_RejectsGrowthHoweverItArrives(t *testing.T) {
 
 func TestGate_PassesMitigationsAndTheirEndsAboveQuota(t *testing.T) {
 	l := newLeader(t)
-	l.mustWrite(putFlag(t, "a", true, ""), putFlag(t, "b", true, ""), putFlags(t, true, ""),
+	l.mustWrite(putFlag(t, "b", true, ""))
+	undo := fsm.Restore{Scope: dev, Object: model.ObjectFlag, Key: "b", Revision: l.store.State().Index()}
+	l.mustWrite(putFlag(t, "a", true, ""), putFlag(t, "b", false, "edited"), putFlags(t, true, ""),
 		fsm.PutSegment{Scope: dev, Segment: &evaluator.Segment{Key: "customers", Include: keys("", 5)}})
-	cancel := l.open(dev, fsm.OpenChange{Scope: dev, Title: "edit", Commands: []fsm.Command{putFlag(t, "c", true, "")}}, fsm.ChangeActionCancel)
+	cancel := l.open(
+		dev,
+		fsm.OpenChange{Scope: dev, Title: "edit", Commands: []fsm.Command{putFlag(t, "c", true, "")}},
+		fsm.ChangeActionCancel,
+	)
 	l.quota = quota.Quota{Bytes: 1}
 
-	l.mustWrite(
+	l.mustWrite(undo,
 		fsm.Kill{Scope: dev, Key: "a"}, fsm.Unkill{Scope: dev, Key: "a"},
 		fsm.SetEnabled{Scope: dev, Key: "a"}, fsm.SetEnabled{Scope: dev, Key: "a", Enabled: true},
 		putFlag(t, "a", false, ""), putFlag(t, "a", true, ""), putFlags(t, false, ""), putFlags(t, true, ""),

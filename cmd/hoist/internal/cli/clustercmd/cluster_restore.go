@@ -19,6 +19,7 @@ import (
 	"github.com/hoistflags/hoist/cmd/hoist/internal/remote"
 	"github.com/hoistflags/hoist/fsm"
 	"github.com/hoistflags/hoist/fsm/model"
+	"github.com/hoistflags/hoist/internal/admission/quota"
 	"github.com/hoistflags/hoist/internal/admission/restore"
 	"github.com/hoistflags/hoist/internal/replay/stateversion"
 	hoistv1 "github.com/hoistflags/hoist/transport/api/hoist/v1"
@@ -147,6 +148,11 @@ func restoreCluster(ctx context.Context, a *command.App, c *cobra.Command, n *re
 	showPreview(a, amended, current, o.Options, true)
 	warnOfOwnToken(a, n.Token, amended, current)
 	if o.dryRun {
+		size := status.GetStateSize()
+		limit := quota.Quota{Bytes: size.GetQuota(), Server: size.GetQuotaServer()}
+		if err := limit.CheckRestore(size.GetBytes(), state.Size()); err != nil {
+			return withoutErrorCode(err)
+		}
 		a.Notef("dry run: nothing was changed")
 		return nil
 	}

@@ -220,24 +220,18 @@ func clusterJoinCommand(a *command.App) *cobra.Command {
 // clusterRemoveCommand can be sent to any server, including the one to remove, because the leader executes it. A leader transfers
 // leadership before it is removed.
 func clusterRemoveCommand(a *command.App) *cobra.Command {
-	var force, yes bool
+	var force bool
 	c := &cobra.Command{
 		Use:   "remove NAME|ID",
 		Short: "Permanently remove a server from the cluster",
 		Long: `Permanently remove a server from the cluster. A stopped server remains a member and rejoins when it restarts, so remove only a server that
-will never return. The command fails if too few healthy servers would remain for a quorum. At a terminal, it asks for confirmation.`,
+will never return. The command fails if too few healthy servers would remain for a quorum.`,
 		Example: "  hoist cluster remove node-3",
 		Args:    command.Takes("NAME"),
 	}
 	c.Flags().BoolVar(&force, "force", false, "remove the server even if the cluster may lose its quorum")
-	c.Flags().BoolVar(&yes, "yes", false, "skip the confirmation prompt")
+	c.Flags().Bool("yes", false, "confirm the removal; this is the default, because the command never prompts")
 	return clusterCommand(a, c, func(ctx context.Context, n *remote.Node, args []string) error {
-		if terminal := a.Terminal(c); terminal != nil && !yes {
-			a.Notef("%s will be removed permanently", args[0])
-			if err := a.AskToContinue(ctx, terminal, "the command again with --yes"); err != nil {
-				return err
-			}
-		}
 		if _, err := n.Cluster.Remove(ctx, &hoistv1.RemoveRequest{Id: args[0], Force: force}); err != nil {
 			return err
 		}

@@ -122,9 +122,11 @@ func (s startup) registerMetrics(r prometheus.Registerer) error {
 		gauge("hoist_state_size_bytes",
 			"Size of the state, which approximates its memory. Give the servers more memory before it reaches hoist_state_quota_bytes.",
 			func() float64 { return float64(s.cfg.Store.State().Size()) }),
-		gauge("hoist_state_quota_bytes",
+		gauge(
+			"hoist_state_quota_bytes",
 			"Smallest state quota among the servers, or 0 if there is none. Ordinary writes that would grow the state beyond it are rejected.",
-			func() float64 { return float64(s.StateQuota().Bytes) }),
+			func() float64 { return float64(s.StateQuota().Bytes) },
+		),
 		gauge("hoist_state_age_seconds",
 			"Time since this server knew that its state was current. Above 30 s it serves stale flags: check its connection to the leader.",
 			func() float64 { return s.Age().Seconds() }),

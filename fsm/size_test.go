@@ -57,8 +57,10 @@ func TestSize_CountsBaseOfEditedListUntilItIsFreed(t *testing.T) {
 func TestSize_CountsCompiledPatterns(t *testing.T) {
 	n := newNode(t)
 	size := func(key, operator string) int64 {
-		return n.growthOf(putFlagCommand(t, flagServingOn(key,
-			`,"rules":[{"id":"r","if":[{"attribute":"name","operator":"`+operator+`","values":["\"a","\\pL\\pN\\pP"]}],"then":{"variant":"on"}}]`)))
+		return n.growthOf(putFlagCommand(t, flagServingOn(
+			key,
+			`,"rules":[{"id":"r","if":[{"attribute":"name","operator":"`+operator+`","values":["\"a","\\pL\\pN\\pP"]}],"then":{"variant":"on"}}]`,
+		)))
 	}
 	require.Greater(t, size("a", "matches")-size("b", "in"), int64(8<<10))
 }

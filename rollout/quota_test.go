@@ -22,7 +22,10 @@ func TestScheduledChange_AnnouncesWaitForQuotaOnceAndThenRuns(t *testing.T) {
 			Commands: []fsm.Command{putBooleanCommand(t, "f", `,"enabled":true`)}})
 		w.advanceTime(10 * time.Minute)
 		require.Equal(t, fsm.ChangeScheduled, w.onlyChange().Status)
-		comments := slices.DeleteFunc(slices.Clone(w.onlyChange().Events), func(e fsm.ChangeEvent) bool { return e.Move != fsm.ChangeActionComment })
+		comments := slices.DeleteFunc(
+			slices.Clone(w.onlyChange().Events),
+			func(e fsm.ChangeEvent) bool { return e.Move != fsm.ChangeActionComment },
+		)
 		require.Len(t, comments, 1)
 		require.Contains(t, comments[0].Comment, "give every server")
 

@@ -29,12 +29,16 @@ type eventBudget struct {
 }
 
 func newEventBudget(store *fsm.Store) *eventBudget {
-	return &eventBudget{limit: goMemoryLimit(), stateNeeds: func() int64 { return quota.GoLimitFor(store.State().Size()) }, liveHeap: func(exact bool) int64 {
-		if exact {
-			runtime.GC()
-		}
-		return int64(memoryInUse().live)
-	}}
+	return &eventBudget{
+		limit:      goMemoryLimit(),
+		stateNeeds: func() int64 { return quota.GoLimitFor(store.State().Size()) },
+		liveHeap: func(exact bool) int64 {
+			if exact {
+				runtime.GC()
+			}
+			return int64(memoryInUse().live)
+		},
+	}
 }
 
 // bytes implements collector.Config.MemoryBudget.

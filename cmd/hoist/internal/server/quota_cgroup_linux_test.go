@@ -66,7 +66,12 @@ var stateShapes = []stateShape{
 			for j := range items {
 				items[j] = fmt.Sprintf(`{"sku":"%d-%d-%d","price":%[3]d,"label":"Article %[3]d","sold":true}`, n, i, j)
 			}
-			return fmt.Sprintf(`{"key":"prices-%d-%d","kind":"config","type":"object","value":{"items":[%s]}}`, n, i, strings.Join(items, ","))
+			return fmt.Sprintf(
+				`{"key":"prices-%d-%d","kind":"config","type":"object","value":{"items":[%s]}}`,
+				n,
+				i,
+				strings.Join(items, ","),
+			)
 		})
 	}},
 	{"flag-histories", 400, func(t *testing.T, n, count int) (result hoisttest.Result) {

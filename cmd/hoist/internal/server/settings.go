@@ -198,7 +198,8 @@ func serverOptions() []option {
 			"minimum time for which archived audit events and rollout history are kept, such as 400d (default: unlimited)",
 		},
 		{
-			"state_quota", "",
+			"state_quota",
+			"",
 			"size beyond which ordinary writes cannot grow the state, such as 300MiB, or unlimited (default: derived from the memory limit)",
 		},
 		{

@@ -4,8 +4,8 @@ import os
 import sys
 
 WARNING = (
-    "uWSGI skips Python's fork hooks, so its workers will receive no changes or kills, and this client confirms none; "
-    "start it with --lazy-apps or --py-call-uwsgi-fork-hooks"
+    "uWSGI skips Python's fork hooks, so its workers may hang and will receive no changes or kills, "
+    "and this client confirms none; start it with --lazy-apps or --py-call-uwsgi-fork-hooks"
 )
 
 _HOOK_OPTIONS = ("py-call-uwsgi-fork-hooks", "py-call-osafterfork")

@@ -23,6 +23,7 @@ import (
 	"google.golang.org/protobuf/types/known/durationpb"
 	"google.golang.org/protobuf/types/known/wrapperspb"
 
+	"github.com/hoistflags/hoist/internal/replay/duration"
 	"github.com/hoistflags/hoist/rollout/proxy"
 )
 
@@ -90,7 +91,7 @@ func readTopology(s proxy.Settings) (*topology, error) {
 func readTimeouts(s proxy.Settings) (map[string]*durationpb.Duration, error) {
 	timeouts := map[string]*durationpb.Duration{}
 	for _, route := range slices.Sorted(maps.Keys(s.Timeouts)) {
-		timeout, err := time.ParseDuration(s.Timeouts[route])
+		timeout, err := duration.Parse(s.Timeouts[route])
 		switch {
 		case !slices.Contains(s.Routes, route):
 			return nil, fmt.Errorf("timeouts: %q is not among routes; add it there", route)

@@ -56,6 +56,18 @@ func TestOvertakenRequest_RunsOnlyARestThatReduces(t *testing.T) {
 	}
 }
 
+func TestOvertakenRequest_RunsItsRestWhileARolloutIsRunning(t *testing.T) {
+	r := newRelease(newNode(t), 10)
+	r.putFlags(flagServingOn("banner", ""))
+	id, run := r.planShown("request", 25, 60, fsm.SetEnabled{Scope: dev, Key: "banner"})
+	r.start(heldWeight(50))
+	before := r.variants()
+	run()
+	require.Equal(t, fsm.ChangeApplied, r.changeRequest(dev, id).Status)
+	require.Equal(t, "off", r.evaluateForUser1("banner").Variant)
+	require.Equal(t, before, r.variants())
+}
+
 // asShown returns a command with the directions that the API gives it.
 func (n *node) asShown(c fsm.Command) fsm.Command {
 	p := n.proposalFromAnn(c)

@@ -224,8 +224,19 @@ func (e *Environment) overtakenParts(c *Change, merged []Command, resolved []str
 
 // reverses reports whether a command of a request would now run one of its parts in the opposite direction.
 func (e *Environment) reverses(c *Change, put PutFlag, p plannedPart) bool {
-	stored := e.storedFlag(put.Flag.Key)
-	return stored != nil && direction.IsOvertaken(p.moves, stored, c.withSwitches(put), p.rolloutTarget)
+	served := e.flagWithRollout(put.Flag.Key, p.rolloutTarget)
+	return served != nil && direction.IsOvertaken(p.moves, served, c.withSwitches(put), p.rolloutTarget)
+}
+
+// flagWithRollout is storedFlag, except that a default or rule that a rollout controls has the rollout's percentage.
+func (e *Environment) flagWithRollout(key, target string) *evaluator.Flag {
+	f := e.storedFlag(key)
+	for _, x := range e.Overrides(key) {
+		if _, isRollout := rolloutOf(x); isRollout && x.Seat == target && x.Effect != nil {
+			return model.WithServe(f, target, x.Effect.Serve)
+		}
+	}
+	return f
 }
 
 // awaitsEarlierStep reports whether a step that is not overtaken itself may change a default or rule before a request starts.
@@ -303,9 +314,10 @@ func (e *Environment) settleOvertaken(stateVersion int, c *Change, m *mergeResul
 	var names []string
 	for _, p := range overtaken {
 		put, value := m.commands[p.command].(PutFlag), merge.Conflict{Path: servePath(p.rolloutTarget)}
-		reason := verbatim("the request " + direction.Reversal(e.storedFlag(put.Flag.Key), put.Flag, p.rolloutTarget))
+		served := e.flagWithRollout(put.Flag.Key, p.rolloutTarget)
+		reason := verbatim("the request " + direction.Reversal(served, put.Flag, p.rolloutTarget))
 		x := conflict{command: p.command, summary: textf("flag %q: %s", put.Flag.Key, reason), isInContent: true}
-		if e.lastWriteOf(nodeOf(put)) > c.Base {
+		if isEditedAfter(e.versions(model.ObjectFlag, put.Flag.Key), c.Base, put) {
 			x = e.itemConflict(stateVersion, c, p.command, reason, value)
 		}
 		x.isOneValue = value.CanBeNamed()

@@ -126,6 +126,37 @@ func TestSupersede_KeepsOnlyAManualPause(t *testing.T) {
 	}
 }
 
+func TestPlannedSupersede_ConflictsOnceTheRolloutIsStopped(t *testing.T) {
+	const pause, resume, abort = model.RolloutActionPause, model.RolloutActionResume, model.RolloutActionAbort
+	for name, test := range map[string]struct {
+		before, meanwhile []model.RolloutAction
+		percent           float64
+	}{
+		"untouched":              {percent: 60},
+		"aborted":                {meanwhile: []model.RolloutAction{abort}, percent: 0},
+		"paused":                 {meanwhile: []model.RolloutAction{pause}, percent: 20},
+		"resumed":                {meanwhile: []model.RolloutAction{pause, resume}, percent: 60},
+		"aborted before request": {before: []model.RolloutAction{abort}, percent: 60},
+	} {
+		t.Run(name, func(t *testing.T) {
+			r := newRelease(newNode(t), 0)
+			rollout, at := r.start(`[{"setWeight":20},{"hold":"9h"}]`), r.now+60_000
+			for _, action := range test.before {
+				r.transitionRollout(rollout, action)
+			}
+			id := r.openEdit(at, fsm.StartRollout{Scope: dev, Plan: planForFlagF(t, heldWeight(60)), Supersede: true})
+			r.mustApplyAsUser("bob", changeTransition(dev, id, fsm.ChangeActionApprove))
+			for _, action := range test.meanwhile {
+				r.transitionRollout(rollout, action)
+			}
+			r.now = at
+			require.NoError(t, r.runDueChange(dev, id).Err)
+			require.InDelta(t, test.percent, r.percentServedOn("f"), 4)
+			require.Equal(t, test.percent != 60, r.changeRequest(dev, id).Status == fsm.ChangeFailed)
+		})
+	}
+}
+
 // addSamplePartialAbort adds a paused rollout that is superseded, and then aborted with a percentage, to the sample log.
 func addSamplePartialAbort(n *node) {
 	n.putFlags(flagServingOff("lowered"))

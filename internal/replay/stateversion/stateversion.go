@@ -197,4 +197,5 @@ const (
 	PlannedDirections = 12 // one-time schedules and requests store their direction, and the leader's notice
 	PartialAborts     = 12 // an abort can store a split that keeps a percentage of the rollout's users
 	SupersededPauses  = 12 // a rollout keeps the manual pauses of the rollout that it supersedes
+	StoppedStarts     = 12 // a requested start conflicts with a later abort or pause of a rollout of its candidate
 )

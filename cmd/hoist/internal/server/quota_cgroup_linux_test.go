@@ -9,7 +9,6 @@ import (
 	"encoding/json"
 	"fmt"
 	"io"
-	"math/rand/v2"
 	"net/http"
 	"os"
 	"path/filepath"
@@ -91,22 +90,6 @@ var stateShapes = []stateShape{
 	{"open-requests", 10_000, func(t *testing.T, n, count int) hoisttest.Result {
 		return runWithKeys(t, randomKeys(n, count, 36), "segment", "add", "customers", "--change", fmt.Sprint("Customers ", n))
 	}},
-}
-
-// randomKeys returns lines that compress as badly as UUIDs do.
-func randomKeys(seed, count, length int) string {
-	random := rand.NewChaCha8([32]byte{byte(seed), byte(seed >> 8)})
-	var keys []byte
-	for key := make([]byte, length/2); count > 0; count-- {
-		_, _ = random.Read(key)
-		keys = append(hex.AppendEncode(keys, key), '\n')
-	}
-	return string(keys)
-}
-
-func runWithKeys(t *testing.T, keys string, args ...string) hoisttest.Result {
-	t.Helper()
-	return runHoist(t, append(args, "--keys-from", writeTempFile(t, "keys", keys), "--timeout", "2m")...)
 }
 
 // ordinaryFlag returns a flag with a description, two rules and a split.

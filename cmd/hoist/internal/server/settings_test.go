@@ -53,6 +53,7 @@ func TestSettings_RejectInvalidValues(t *testing.T) {
 		"a wrong type":                  {"bootstrap_expect: many\n", nil, "bootstrap_expect"},
 		"no port":                       {"http: localhost\n", nil, "host:port"},
 		"an unknown profile":            {"", []string{"--profile", "moon"}, "expected auto, lan or wan"},
+		"a tiny quota":                  {"state_quota: 5KiB\n", nil, "expected unlimited, or a size of at least 1MiB"},
 		"a public address": {"", []string{"--http", "0.0.0.0:7700", "--insecure-no-auth"},
 			"can be reached from other machines"},
 		"open peers without a key":     {"", []string{"--peer", "10.0.0.1:7701"}, "without a key"},

@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"github.com/hoistflags/hoist/fsm/model"
+	"github.com/hoistflags/hoist/internal/replay/rolloutrule"
 )
 
 // withoutEvents reports whether users were counted and none of them had the event, or the denominator event of a ratio.
@@ -68,7 +69,11 @@ func missingEventText(m *model.MetricOutcomes, by string) string {
 		return fmt.Sprintf("no counted user had the event %q above %g; if some should have, check its name, its value and its %s",
 			m.Metric.Event, m.Metric.Threshold, cmp.Or(by, "targetingKey"))
 	}
-	return fmt.Sprintf(
+	text := fmt.Sprintf(
 		"no counted user had the event %q; if some should have, check its name and that it carries the same %s as the exposures",
 		event, cmp.Or(by, "targetingKey"))
+	if m.Metric.From == rolloutrule.FromServers {
+		text += "; the metric ignores events that are sent with a client token"
+	}
+	return text
 }

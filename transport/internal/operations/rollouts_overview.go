@@ -141,6 +141,9 @@ func (rollouts Rollouts) addOverview(
 		out.Overview.Metrics += requestCheckScope
 	}
 	t.pages.addToOverview(r, out)
+	if old := supersededBy(env, r); old != nil && len(old.Plan().Metrics()) > 0 && len(c.Plan.Metrics()) > 0 {
+		out.Overview.Metrics += "; measuring starts again, so what " + old.ID + " has measured does not count"
+	}
 	warnIf := func(applies bool, format string, args ...any) {
 		if applies {
 			out.Warnings = append(out.Warnings, fmt.Sprintf(format, args...))
@@ -208,6 +211,17 @@ func lastCompletion(env *fsm.Environment, r *model.Rollout) (last *model.Rollout
 		}
 	}
 	return last
+}
+
+// supersededBy returns the rollout of the same candidate that r has superseded, or would supersede, or nil.
+func supersededBy(env *fsm.Environment, r *model.Rollout) *model.Rollout {
+	for _, other := range env.Rollouts() {
+		isReplaced := other.Phase.Live() || other.Phase == model.PhaseSuperseded && other.Revision == r.Revision
+		if isReplaced && other.ID != r.ID && other.Flag == r.Flag && other.Seat == r.Seat && other.Plan().Target.Equal(r.Plan().Target) {
+			return other
+		}
+	}
+	return nil
 }
 
 // requestCheckOf returns the settings of a plan's deciding requests metric, or nil.

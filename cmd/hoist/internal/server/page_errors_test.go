@@ -183,3 +183,13 @@ func TestOutcomeMetric_FromServersIgnoresVisitors(t *testing.T) {
 		})
 	}
 }
+
+func TestSupersede_SaysThatMeasuringStartsAgain(t *testing.T) {
+	withCanary(t, func(c *canary) {
+		const note = "measuring starts again"
+		c.startProcess("shop", true)
+		require.NotContains(t, c.mustRun("rollout start checkout --supersede"), note)
+		require.Contains(t, c.mustRun("rollout start checkout --supersede --hold 7m --dry-run"), note)
+		require.Contains(t, c.mustRun("rollout start checkout --supersede --hold 7m"), note)
+	})
+}

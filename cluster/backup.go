@@ -103,7 +103,8 @@ func (n *Node) writeContent(s spool, state *fsm.State, m *Manifest) (*io.Section
 		m.ArchiveError = err.Error()
 	}
 	m.Size = compressed.Size() + m.ArchiveSize
-	if m.SHA256, err = sha256Of(io.NewSectionReader(s, maxManifest, m.Size)); err != nil {
+	m.SHA256, err = sha256Of(io.NewSectionReader(s, maxManifest, m.Size))
+	if err != nil {
 		return nil, err
 	}
 	line, err := json.Marshal(m)

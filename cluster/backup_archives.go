@@ -97,7 +97,8 @@ type cappedWriter struct {
 }
 
 func (w *cappedWriter) Write(p []byte) (int, error) {
-	if w.written += int64(len(p)); w.written > w.limit {
+	w.written += int64(len(p))
+	if w.written > w.limit {
 		return 0, errOverBudget
 	}
 	return w.to.Write(p)

@@ -45,14 +45,16 @@ func (d rolloutDraft) abortPartially(c TransitionRollout, old *model.Rollout) er
 	split := *t.overrides[slices.IndexFunc(t.overrides, ownedBy(old.Owner()))].Effect.Serve.Split // a live rollout has an override
 	split.Weights = []evaluator.Weight{{Variant: old.Candidate, Weight: int(*c.To)}, {Variant: old.Stable, Weight: int(model.All - *c.To)}}
 	split.Ranges = evaluator.Reallocate(split.Ranges, split.Weights)
-	if split.Missing = old.Stable; old.Split != nil {
+	split.Missing = old.Stable
+	if old.Split != nil {
 		split.Missing = old.Split.Missing
 	}
 	m, err := d.transition(c, model.ActionRequest{Move: c.Move, Reason: c.Reason}, old)
 	if err != nil {
 		return err
 	}
-	if m.Rollout.Kept = c.To; old.Split == nil {
+	m.Rollout.Kept = c.To
+	if old.Split == nil {
 		m.Rollout.KeptSalt = split.Salt
 	}
 	d.commit(m)

@@ -61,10 +61,12 @@ func checkFile(path string) (cases int, err error) {
 		return 0, err
 	}
 	changes := evaluator.Changes{Revision: 1}
-	if changes.Flags, err = compileAll(file.Flags, evaluator.DecodeFlag, evaluator.Compile); err != nil {
+	changes.Flags, err = compileAll(file.Flags, evaluator.DecodeFlag, evaluator.Compile)
+	if err != nil {
 		return 0, err
 	}
-	if changes.Segments, err = compileAll(file.Segments, evaluator.DecodeSegment, evaluator.CompileSegment); err != nil {
+	changes.Segments, err = compileAll(file.Segments, evaluator.DecodeSegment, evaluator.CompileSegment)
+	if err != nil {
 		return 0, err
 	}
 	snapshot := evaluator.EmptySnapshot("cases").With(changes)

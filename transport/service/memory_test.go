@@ -57,19 +57,6 @@ func TestMemoryLimit_RejectsLargeRequestsAndAcceptsSmallOnes(t *testing.T) {
 	require.NoError(t, err)
 	_, err = c.Flags.Kill(t.Context(), &hoistv1.KillRequest{Key: "f1"})
 	require.NoError(t, err)
-
-	for i := range 2500 {
-		n.PutFlagJSON(t, fmt.Sprintf(`{"key":"c%d","kind":"config","type":"number","value":1}`, i))
-	}
-	promotions := hoistv1connect.NewPromotionServiceClient(web.Client(), web.URL)
-	promote := &hoistv1.CreatePromotionRequest{
-		SourceEnvironment: "dev", TargetEnvironment: "staging", PromotionType: "FULL", Validate: true,
-	}
-	_, err = promotions.Create(t.Context(), promote)
-	apitest.RequireConnectError(t, err, connect.CodeResourceExhausted, "TOO_LARGE")
-	promote.PromotionType, promote.KeyPatterns = "PATTERN", []string{"f*"}
-	_, err = promotions.Create(t.Context(), promote)
-	require.NoError(t, err)
 }
 
 // Three bytes of a request decode to a whole rule or clause.

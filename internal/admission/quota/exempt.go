@@ -11,7 +11,7 @@ import (
 )
 
 // isExempt reports whether a command passes whatever the size of the state. That holds for mitigations, for the writes that end one, for
-// removals, and for what running rollouts and access to the cluster need. A command that contains others is judged by its content.
+// removals, and for what running rollouts and access to the cluster need. A command that contains others is checked by its content.
 func isExempt(state *fsm.State, by model.Actor, command fsm.Command) bool {
 	all := func(commands iter.Seq[fsm.Command]) bool {
 		for c := range commands {

@@ -49,7 +49,8 @@ func (s TemplateStart) changedPlan(r *model.Rollout, chooseChecks func() builtin
 		return nil, err
 	}
 	if len(s.Steps) > 0 || s.Hold != nil {
-		if p.Steps, err = s.changedSteps(r); err != nil {
+		p.Steps, err = s.changedSteps(r)
+		if err != nil {
 			return nil, err
 		}
 		p.Generate = nil
@@ -63,7 +64,8 @@ func (s TemplateStart) changedPlan(r *model.Rollout, chooseChecks func() builtin
 		p.Analysis, p.ProgressDeadline, p.OnDeadline = builtIn.Plan.Analysis, builtIn.Plan.ProgressDeadline, builtIn.Plan.OnDeadline
 	case namesAnalysis:
 		background := *cmp.Or(p.Analysis.Background, &model.Background{})
-		if background.Metrics, err = s.changedMetrics(background.Metrics, builtIn.Plan.Analysis.Background.Metrics[0]); err != nil {
+		background.Metrics, err = s.changedMetrics(background.Metrics, builtIn.Plan.Analysis.Background.Metrics[0])
+		if err != nil {
 			return nil, err
 		}
 		p.Analysis.Background = &background

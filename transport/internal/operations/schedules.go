@@ -167,7 +167,8 @@ func (s Schedules) scheduleAfter(scope model.Scope, id string, receipt *hoistv1.
 // currentSchedule returns the message of a schedule with what blocks it now.
 func currentSchedule(env *fsm.Environment, x model.Override) *hoistv1.Schedule {
 	m := wire.EncodeSchedule(env.Key(), x)
-	if m.Blocker = env.ScheduleBlocker(x); m.GetBlocker() == "" {
+	m.Blocker = env.ScheduleBlocker(x)
+	if m.GetBlocker() == "" {
 		m.Notice = env.ScheduleNotice(x)
 	}
 	return m

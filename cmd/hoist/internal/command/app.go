@@ -105,6 +105,26 @@ func (a *App) Scoped(c *cobra.Command) *cobra.Command {
 	return c
 }
 
+// checkedEnvironmentKey is the annotation of the option of CheckedEnvironment.
+const checkedEnvironmentKey = "checked-environment"
+
+// CheckedEnvironment adds --env to a command whose argument determines the environment, so that the option is only checked.
+func CheckedEnvironment(c *cobra.Command, usage string) *string {
+	env := c.Flags().StringP("env", "e", "", usage)
+	c.Flags().Lookup("env").Annotations = map[string][]string{checkedEnvironmentKey: nil}
+	return env
+}
+
+// SelectsEnvironment reports whether --env limits a command to one environment.
+func SelectsEnvironment(c *cobra.Command) bool {
+	option := c.Flags().Lookup("env")
+	if option == nil {
+		return false
+	}
+	_, isChecked := option.Annotations[checkedEnvironmentKey]
+	return !isChecked
+}
+
 // subjectKey is the annotation that stores the arguments of Subject.
 const subjectKey = "subject"
 

@@ -60,7 +60,7 @@ func nearestKey(ctx context.Context, a *command.App, c *cobra.Command, code, mes
 // environmentHint returns the remedy for a denial in the default environment if the caller's token is for other environments, or "". It
 // does not select one of them, because a write would then reach an environment that the caller has not named.
 func environmentHint(ctx context.Context, a *command.App, c *cobra.Command) string {
-	if option := c.Flags().Lookup("env"); option == nil || option.Changed || a.Target.Environment != remote.DefaultEnvironment {
+	if !command.SelectsEnvironment(c) || c.Flags().Changed("env") || a.Target.Environment != remote.DefaultEnvironment {
 		return ""
 	}
 	ctx, cancel := context.WithTimeout(ctx, 2*time.Second) // the suggestion is optional

@@ -110,7 +110,7 @@ func permissionHint(command *cobra.Command, code string, usesWorkload bool) stri
 }
 
 // notFoundHint returns the command that lists objects of the kind that was not found.
-func notFoundHint(a *command.App, command *cobra.Command, code string) string {
+func notFoundHint(a *command.App, c *cobra.Command, code string) string {
 	if code == phrase.CodeUnknownEnvironment && a.Target.Environment == "all" {
 		return "hoist flag get KEY --all-envs, or hoist env list"
 	}
@@ -121,14 +121,14 @@ func notFoundHint(a *command.App, command *cobra.Command, code string) string {
 		return "hoist template list" + a.ScopedOptions()
 	}
 	list := "hoist flag list"
-	if parent := command.Parent(); parent != nil && code != phrase.CodeUnknownFlag {
+	if parent := c.Parent(); parent != nil && code != phrase.CodeUnknownFlag {
 		for _, name := range []string{"members", "list"} { // a cluster lists its servers as members
 			if found, _, err := parent.Find([]string{name}); err == nil && found != parent && !found.HasSubCommands() {
 				list = found.CommandPath()
 			}
 		}
 	}
-	if command.Flags().Lookup("env") == nil { // the command is not limited to one environment
+	if !command.SelectsEnvironment(c) {
 		return list + a.Target.Options
 	}
 	return list + a.ScopedOptions()

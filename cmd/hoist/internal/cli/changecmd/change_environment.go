@@ -11,7 +11,7 @@ import (
 // addEnvironmentCheck adds --env to a command whose argument is the ID of a change request. The ID determines the environment, so the
 // option is only checked, and HOIST_ENV does not apply.
 func addEnvironmentCheck(a *command.App, c *cobra.Command) {
-	env := c.Flags().StringP("env", "e", "", "fail unless the change request belongs to this environment")
+	env := command.CheckedEnvironment(c, "fail unless the change request belongs to this environment")
 	run := c.RunE
 	c.RunE = func(cmd *cobra.Command, args []string) error {
 		if !cmd.Flags().Changed("env") {

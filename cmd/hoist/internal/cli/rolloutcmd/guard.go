@@ -36,7 +36,7 @@ of flags, configs or segments, on apply, or on a change request or promotion. "h
 
 // checkEnvironmentOption adds --env to a command whose argument is a guard. The ID alone finds the guard, so the option only confirms it.
 func checkEnvironmentOption(a *command.App, c *cobra.Command) {
-	env, run := c.Flags().StringP("env", "e", "", "fail unless the guard is in this environment"), c.RunE
+	env, run := command.CheckedEnvironment(c, "fail unless the guard is in this environment"), c.RunE
 	c.RunE = func(cmd *cobra.Command, args []string) error {
 		if *env == "" {
 			return run(cmd, args)

@@ -82,7 +82,7 @@ func (q Quota) Remedy(size int64) string {
 
 // FormatSize returns a size for messages, such as "39.4 MiB".
 func FormatSize(bytes int64) string {
-	if bytes < 1<<20 {
+	if bytes < 1000<<10 {
 		return fmt.Sprintf("%.1f KiB", float64(bytes)/(1<<10))
 	}
 	return fmt.Sprintf("%.1f MiB", float64(bytes)/(1<<20))

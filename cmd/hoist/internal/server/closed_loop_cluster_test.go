@@ -17,6 +17,7 @@ import (
 	"github.com/hoistflags/hoist/cmd/hoist/internal/providers"
 	"github.com/hoistflags/hoist/fsm"
 	"github.com/hoistflags/hoist/fsm/model"
+	"github.com/hoistflags/hoist/internal/admission/changecheck"
 	"github.com/hoistflags/hoist/rollout"
 	"github.com/hoistflags/hoist/rollout/collector"
 	"github.com/hoistflags/hoist/transport"
@@ -26,7 +27,7 @@ import (
 
 // This file assembles the system of the closed-loop test in virtual time: a server, an edge and the Go SDK, connected in memory.
 
-// memoryLog is the log of a single server that applies each proposal at once.
+// memoryLog is the log of a single server that checks and applies each proposal at once.
 type memoryLog struct {
 	mu    sync.Mutex
 	store *fsm.Store
@@ -38,13 +39,18 @@ func (*memoryLog) Changed() <-chan struct{}                    { return nil }
 func (*memoryLog) Age() time.Duration                          { return 0 }
 func (l *memoryLog) ReadIndex(context.Context) (uint64, error) { return l.store.State().Index(), nil }
 
-func (l *memoryLog) Propose(_ context.Context, p *fsm.Proposal) (fsm.Receipt, error) {
+func (l *memoryLog) Propose(ctx context.Context, p *fsm.Proposal) (fsm.Receipt, error) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	stamped := *p
 	stamped.At = time.Now().UnixMilli()
-	out := l.store.Apply([]fsm.Entry{{Index: l.store.State().Index() + 1, Term: 1, Data: stamped.Encode()}})[0]
-	return out.Receipt, out.Err
+	var receipt fsm.Receipt
+	err := changecheck.Submit(ctx, l.store.State, &stamped, func(checked *fsm.Proposal) error {
+		out := l.store.Apply([]fsm.Entry{{Index: l.store.State().Index() + 1, Term: 1, Data: checked.Encode()}})[0]
+		receipt = out.Receipt
+		return out.Err
+	})
+	return receipt, err
 }
 
 // singleServer reports no other servers, so --wait has none to wait for.

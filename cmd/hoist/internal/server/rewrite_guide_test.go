@@ -13,7 +13,7 @@ import (
 
 	"github.com/hoistflags/hoist/evaluator"
 	"github.com/hoistflags/hoist/fsm/model"
-	"github.com/hoistflags/hoist/transport/client"
+	hoist "github.com/hoistflags/hoist/transport/client"
 )
 
 type shoppingCart struct{ revealsBug bool }
@@ -28,25 +28,25 @@ func newPrice(cart shoppingCart) int {
 }
 
 // priceAsInGuide has the code of docs/guides/rewrites.md.
-func priceAsInGuide(ctx context.Context, flags *client.Client, user *evaluator.Context, cart shoppingCart) int {
+func priceAsInGuide(ctx context.Context, flags *hoist.Client, user *evaluator.Context, cart shoppingCart) int {
 	if flags.WithContext(ctx).Bool("new-pricing", false, user) {
 		return newPrice(cart)
 	}
 	price := oldPrice(cart)
 	if flags.WithContext(ctx).Bool("compare-pricing", false, user) && newPrice(cart) != price {
-		client.FailRequest(ctx)
+		hoist.FailRequest(ctx)
 	}
 	return price
 }
 
 // servePrices serves 50 requests a second until the rollout ends, or for an hour. 0.5 % of them fail for unrelated reasons.
-func (c *canary) servePrices(sdk *client.Client, differences float64) {
+func (c *canary) servePrices(sdk *hoist.Client, differences float64) {
 	for end := time.Now().Add(time.Hour); time.Now().Before(end) && c.rollout().Phase.Live(); time.Sleep(time.Second) {
 		c.runJobs(sdk, 50, 0, func(ctx context.Context) {
 			user, cart := evaluator.NewContext(fmt.Sprint("user-", c.random.IntN(5000))), shoppingCart{c.random.Float64() < differences}
 			require.Equal(c.t, oldPrice(cart), priceAsInGuide(ctx, sdk, user, cart))
 			if c.random.Float64() < 0.005 {
-				client.FailRequest(ctx)
+				hoist.FailRequest(ctx)
 			}
 		})
 	}

@@ -27,6 +27,7 @@ type guardWatch struct {
 	killed          []string          // flags whose kill the write removed
 	last            model.Verdict     // of the newest measurement in the log
 	failed          bool
+	undone          bool // a later write had undone it when its guard ended
 }
 
 // maxGuardDelay is how long faults may delay the end of a guard.
@@ -131,7 +132,7 @@ func (c *guardCheck) checkEnd(g *model.Guard, old, env *fsm.Environment, bad rep
 	case reverts || g.Undone:
 		c.checkRevert(g, old, env, bad)
 	}
-	w.ended = g.EndRevision
+	w.ended, w.undone = g.EndRevision, g.Undone
 	if g.Failed > 0 {
 		c.failed = append(c.failed, w)
 	}
@@ -150,7 +151,7 @@ func (c *guardCheck) checkRevert(g *model.Guard, old, env *fsm.Environment, bad 
 		present := definitionOf(old, key)
 		isReplaced := !bytes.Equal(present, w.written[key]) && !bytes.Equal(present, w.before[key])
 		want, hasFailed := c.expectedDefinition(w, key, present)
-		hasCause = hasCause || isReplaced || hasFailed || isKilled(old, key)
+		hasCause = hasCause || isReplaced || hasFailed || isKilled(old, key) || c.followsUndoneFailure(w, key)
 		switch got := definitionOf(env, key); {
 		case bytes.Equal(got, want), bytes.Equal(got, present) && g.Status == model.GuardConflict:
 		case isReplaced:
@@ -168,6 +169,15 @@ func (c *guardCheck) checkRevert(g *model.Guard, old, env *fsm.Environment, bad 
 		g.Status == model.GuardReverted {
 		bad(RevertKeepsKills, "guard %s did not restore the kill of flag %s", g.ID, w.killed[at])
 	}
+}
+
+// followsUndoneFailure reports whether the guard of an earlier write to a flag has failed and ended as undone while w was running. It
+// retains no definitions, so the revert of w cannot separate that write from the ones in between, and may conflict.
+func (c *guardCheck) followsUndoneFailure(w *guardWatch, key string) bool {
+	return slices.ContainsFunc(c.failed, func(other *guardWatch) bool {
+		_, wrote := other.written[key]
+		return wrote && other.undone && other.revision < w.revision && other.ended > w.revision
+	})
 }
 
 // expectedDefinition returns a flag's definition after the revert of a write. hasFailed is set if the definition from before that write

@@ -21,6 +21,7 @@ func TestHistory_ServerCrashesAndRestarts(t *testing.T) {
 			c.waitForEvent("STALE") // in OpenFeature's web SDK, ERROR means that the provider needs attention
 		} else {
 			c.waitForEvent("ERROR")
+			s.proxy.waitForStreamRequestAtIndex(len(s.proxy.streamRequests()) + 1) // only a failed retry is logged
 		}
 		c.requireVariant("checkout", "on")
 		require.False(s, c.status().Connected)

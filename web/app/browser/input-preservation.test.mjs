@@ -38,7 +38,7 @@ const definitions = {
     { key: "footer", kind: "config", type: "string", value: "one\r\ntwo" },
   ],
 };
-let hoist;
+let hoist, rollout;
 
 before(async () => {
   hoist = await startDevServer(definitions);
@@ -57,7 +57,7 @@ before(async () => {
     steps: [{ setWeight: 5 }, { hold: "1h" }],
     analysis: { background: { startingStep: 1, metrics } },
   };
-  await hoist.call("RolloutService/Start", { environment: "dev", plan: JSON.stringify(plan) });
+  ({ rollout } = await hoist.call("RolloutService/Start", { environment: "dev", plan: JSON.stringify(plan) }));
 });
 
 after(() => hoist?.stop());
@@ -130,6 +130,7 @@ test("text fields: every field of every screen keeps its text and focus across r
       21,
     ],
     ["start", "start=footer", [openOptions], 4],
+    ["abort-to", `rollout=${rollout.id}`, ["Abort"], 2, "dialog"],
     ["start-flag", "start=", [], 1],
     ["template-editor", "template=", [], 4],
     ["metric-editor", "at=experiments", ["New metric", choose("Measure per user", "quantile"), openAdvanced], 6, "dialog"],

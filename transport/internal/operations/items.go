@@ -142,6 +142,9 @@ func (items Items) Delete(ctx context.Context, req Request, item ItemRef) (*hois
 // EditMembers edits the include list of a segment. A cluster that is still being upgraded gets the whole segment, guarded against edits in
 // between.
 func (items Items) EditMembers(ctx context.Context, req Request, edit fsm.EditMembers) (*hoistv1.Receipt, error) {
+	if err := items.reserve(ctx, edit); err != nil { // before the validation, which needs memory for each key too
+		return nil, err
+	}
 	scope, key := edit.Scope, edit.Key
 	if items.store.State().CheckSupported(edit) == nil {
 		return items.writeDefinition(ctx, req, scope, edit, fixedCommand(edit))

@@ -58,6 +58,14 @@ func writtenSize(record []byte) int {
 		bytesPerPattern*bytes.Count(record, []byte(`"operator":"matches"`))
 }
 
+// writtenKeysSize is writtenSize for the keys of a list.
+func writtenKeysSize(keys []string) (size int) {
+	for _, key := range keys {
+		size += bytesPerValue + (1+bytesPerJSONByte)*(len(key)+len(`"",`))
+	}
+	return size
+}
+
 // addCommands adds the memory for applying what the commands carry. The quota covers the stored definitions that they edit.
 func (e *memoryEstimate) addCommands(list ...fsm.Command) {
 	for _, command := range list {
@@ -72,6 +80,8 @@ func (e *memoryEstimate) addCommands(list ...fsm.Command) {
 			e.add(writtenSize(c.Flag.Canonical()))
 		case fsm.PutSegment:
 			e.add(writtenSize(c.Segment.Canonical()))
+		case fsm.EditMembers: // encoding a long list could exhaust the memory that the estimate protects
+			e.add(bytesPerObject + writtenKeysSize(c.Add) + writtenKeysSize(c.Remove))
 		default:
 			encoded, _ := fsm.EncodeCommand(c) // the write reports the error
 			e.add(writtenSize(encoded))

@@ -134,3 +134,8 @@ func changeOpenedAt(f *fixture, scope model.Scope, revision uint64) string {
 	changes := f.env(scope).Changes()
 	return changes[slices.IndexFunc(changes, func(c *fsm.Change) bool { return c.Created == revision })].ID
 }
+
+func TestMemoryEstimate_CopiesNoKeys(t *testing.T) {
+	edit := fsm.EditMembers{Scope: dev, Key: "beta", Add: slices.Repeat([]string{"key"}, 1000)}
+	require.LessOrEqual(t, testing.AllocsPerRun(10, func() { operations.EstimateCommand(edit) }), 2.0)
+}

@@ -38,7 +38,7 @@ const definitions = {
     { key: "footer", kind: "config", type: "string", value: "one\r\ntwo" },
   ],
 };
-let hoist, rollout;
+let hoist;
 
 before(async () => {
   hoist = await startDevServer(definitions);
@@ -57,7 +57,7 @@ before(async () => {
     steps: [{ setWeight: 5 }, { hold: "1h" }],
     analysis: { background: { startingStep: 1, metrics } },
   };
-  ({ rollout } = await hoist.call("RolloutService/Start", { environment: "dev", plan: JSON.stringify(plan) }));
+  await hoist.call("RolloutService/Start", { environment: "dev", plan: JSON.stringify(plan) });
 });
 
 after(() => hoist?.stop());
@@ -96,6 +96,9 @@ test("text fields: every field of every screen keeps its text and focus across r
     keyPatterns: ["check*"],
     validate: true,
   });
+  await hoist.call("FlagService/Put", { environment: "dev", flag: { ...boolean, key: "held" } });
+  const held = { name: "held", flag: "held", target: { variant: "on" }, steps: [{ setWeight: 5 }, { hold: {} }], analysis: "none" };
+  const { rollout } = await hoist.call("RolloutService/Start", { environment: "dev", plan: JSON.stringify(held) });
   const page = await open(t, "");
   const choose = (label, option) => () => page.getByLabel(label).selectOption(option);
   const openAdvanced = () => page.getByText("Advanced", { exact: true }).click();

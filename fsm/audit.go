@@ -24,7 +24,8 @@ type auditTail struct {
 	skippedEvents int             // reserved events that later ones of the same command would evict; 0 between commands
 	newEvents     []model.Written // events written since the previous published state; not saved in snapshots
 
-	attachments []auditAttachment // of the events in rows; shared like rows, but not saved in snapshots
+	attachments     []auditAttachment // of the events in rows; shared like rows, but not saved in snapshots
+	unhashedChanges []unhashedChanges // not saved in snapshots
 }
 
 func (a *auditTail) append(row model.Audit) { a.write(&row, nil) }

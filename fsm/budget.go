@@ -114,8 +114,12 @@ func (d budgetDraft) put(c PutBudget) error {
 	if err := d.checkSettingsHash(c, c.IfSettings); err != nil {
 		return err
 	}
-	switch old := d.env.budget; {
-	case c.Budget == nil && old == nil, c.Budget != nil && old != nil && *c.Budget == *old.Budget:
+	var old *model.Budget
+	if d.env.budget != nil {
+		old = d.env.budget.Budget
+	}
+	switch {
+	case c.Budget == nil && old == nil, c.Budget != nil && old != nil && *c.Budget == *old:
 		return nil
 	case c.Budget == nil:
 		d.set(nil)
@@ -125,7 +129,7 @@ func (d budgetDraft) put(c PutBudget) error {
 		// the next measurement freezes again if the new budget is also exhausted
 		d.state.freezeTable().end(d.env, &model.Frozen{Kind: model.FreezeBudget}, d.proposal, verbUnfreeze)
 	}
-	d.state.auditEnvironment(d.env, d.proposal, c.Verb(), d.proposal.Comment)
+	d.state.auditEnvironment(d.env, d.proposal, c.Verb(), describeChanges(old, c.Budget, allFields, "address"), "")
 	return nil
 }
 

@@ -176,7 +176,7 @@ func (ft freezeTable) put(e *Environment, f *model.Frozen, p *Proposal, verb str
 	e.freezes = list
 	ft.trackExpiry(f)
 	ft.domainSum.add(freezeLeaf(e, f))
-	ft.auditEnvironment(e, p, verb, f.Reason)
+	ft.auditEnvironment(e, p, verb, freezeChanges(nil, f), f.Reason)
 	return true
 }
 
@@ -191,7 +191,7 @@ func (ft freezeTable) end(e *Environment, like *model.Frozen, p *Proposal, verb 
 	if len(e.freezes) == len(active) {
 		return false
 	}
-	ft.auditEnvironment(e, p, verb, p.Comment)
+	ft.auditEnvironment(e, p, verb, freezeChanges(&model.Frozen{Flag: like.Flag}, nil), p.Comment)
 	return true
 }
 
@@ -209,8 +209,8 @@ func (ft freezeTable) inheritFreezes(e *Environment, from []*Environment, of ...
 	}
 }
 
-func (s *State) auditEnvironment(e *Environment, p *Proposal, verb, reason string) {
-	s.audit.append(model.Audit{
+func (s *State) auditEnvironment(e *Environment, p *Proposal, verb, changes, reason string) {
+	s.auditSettings(model.Audit{
 		Index:       s.index,
 		At:          s.now,
 		Actor:       p.Actor,
@@ -221,7 +221,7 @@ func (s *State) auditEnvironment(e *Environment, p *Proposal, verb, reason strin
 		Verb:        verb,
 		Target:      nodeName(model.ObjectEnvironment, e.key),
 		Reason:      cmp.Or(reason, p.Comment),
-	})
+	}, changes)
 }
 
 func freezeLeaf(e *Environment, f *model.Frozen) hashSum {
@@ -270,7 +270,7 @@ func (ft freezeTable) endExpiredIn(old *Environment) {
 			}
 			p := &Proposal{Actor: model.Actor{Kind: model.ActorSystem, ID: "clock"}}
 			ft.removeFreeze(e, f, f.Until, p)
-			ft.auditEnvironment(e, p, verbUnfreeze, recordf("its time was over"))
+			ft.auditEnvironment(e, p, verbUnfreeze, freezeChanges(f, nil), recordf("its time was over"))
 		}
 	}
 	if e != old {

@@ -196,7 +196,7 @@ func auditNotificationTarget(d *draft, c Command, before, after *NotificationTar
 		d.objectRevision, row.After = after.Revision, after.digest().Hex()
 	}
 	row.Tenant, row.Target = t.Tenant, nodeName(model.ObjectNotification, t.Key)
-	d.state.audit.append(row)
+	d.state.auditSettings(row, notificationTargetChanges(before, after))
 }
 
 // DeleteNotificationTarget deletes a notification target and its queued notifications.

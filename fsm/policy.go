@@ -1,6 +1,7 @@
 package fsm
 
 import (
+	"cmp"
 	"fmt"
 	"maps"
 	"slices"
@@ -138,9 +139,13 @@ func (d policyDraft) set(c SetPolicy) error {
 	if d.env.policy != nil {
 		d.state.domainSum.remove(policyLeaf(d.env))
 	}
+	old, preceding := d.env.Policy(), d.state.precedingEnvironment(d.env.tenant, d.env.key)
 	d.env.policy, d.otherDataChanged = &next, true
 	d.state.domainSum.add(policyLeaf(d.env))
-	d.state.auditEnvironment(d.env, d.proposal, c.Verb(), "")
+	// If the policy in force is the same, a default has become explicit, or the reverse.
+	changes := cmp.Or(policyChanges(old.InForce(d.env.key, preceding), next.InForce(d.env.key, preceding)),
+		describeChanges(&old, &next, allFields))
+	d.state.auditEnvironment(d.env, d.proposal, c.Verb(), changes, "")
 	return nil
 }
 
@@ -178,7 +183,7 @@ func (d policyDraft) orderEnvironments(c OrderEnvironments) error {
 	s.tenantList = slices.Clone(s.tenantList)
 	s.tenantList[at] = &owner
 	s.domainSum.add(orderLeaf(&owner))
-	d.auditTenantChange(c, c.Tenant, "", "tenant/"+c.Tenant)
+	d.auditTenantChange(c, c.Tenant, "", "tenant/"+c.Tenant, orderChanges(old, &owner))
 	return nil
 }
 

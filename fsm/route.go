@@ -279,13 +279,14 @@ func (d routeDraft) store(at int, exists bool, next *model.Route) {
 // audit writes the audit event for a route change. Status reports have none.
 func (d routeDraft) audit(c Command, key string, next *model.Route) {
 	row := d.experiments().newAuditEvent(c, key, "")
+	var before, after *model.RoutePlan
 	if old, ok := d.before.Route(key); ok {
-		row.Before = digestOf(mustEncode(old.RoutePlan)).Hex()
+		before, row.Before = &old.RoutePlan, digestOf(mustEncode(old.RoutePlan)).Hex()
 	}
 	if next != nil {
-		row.After = digestOf(mustEncode(next.RoutePlan)).Hex()
+		after, row.After = &next.RoutePlan, digestOf(mustEncode(next.RoutePlan)).Hex()
 	}
-	d.state.audit.append(row)
+	d.state.auditSettings(row, describeChanges(before, after, allFields))
 }
 
 func routeLeaf(e *Environment, r *model.Route) hashSum {

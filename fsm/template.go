@@ -230,8 +230,10 @@ func (d templateDraft) store(c Command, key string, next *model.PlanTemplate) {
 	event := d.experiments().newAuditEvent(c, key, "")
 	at, exists := d.env.templateAt(key)
 	list := slices.Clone(d.env.templates)
+	var old *model.PlanTemplate
 	if exists {
-		event.Before = digestOf(list[at].Template.Record()).Hex()
+		old = list[at].Template
+		event.Before = digestOf(old.Record()).Hex()
 		d.state.restSum.remove(templateLeaf(d.env, list[at]))
 		list = slices.Delete(list, at, at+1)
 	}
@@ -242,7 +244,7 @@ func (d templateDraft) store(c Command, key string, next *model.PlanTemplate) {
 		list = slices.Insert(list, at, record)
 	}
 	d.env.templates = list
-	d.state.audit.append(event)
+	d.state.auditSettings(event, templateChanges(old, next))
 }
 
 func templateLeaf(e *Environment, r *TemplateRecord) hashSum {

@@ -9,6 +9,7 @@ import (
 
 	"github.com/hoistflags/hoist/fsm"
 	"github.com/hoistflags/hoist/fsm/model"
+	"github.com/hoistflags/hoist/internal/replay/fieldchange"
 )
 
 func offboardCommand(user string) fsm.OffboardMember {
@@ -47,7 +48,8 @@ func TestOffboardMember_RevokesPersonalTokensInOneEntry(t *testing.T) {
 	n.requireRevoked(false, "backend", "edge", "inShop", "anne")
 	var events []string
 	for _, row := range n.store.State().Audit(head, math.MaxInt) {
-		require.Equal(t, []any{receipt.Revision, "root", "left"}, []any{row.Index, row.Actor.ID, row.Reason})
+		_, comment := fieldchange.Split(row.Reason)
+		require.Equal(t, []any{receipt.Revision, "root", "left"}, []any{row.Index, row.Actor.ID, comment})
 		events = append(events, row.Verb+" "+row.Target)
 	}
 	require.ElementsMatch(t, []string{

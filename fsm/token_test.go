@@ -302,7 +302,7 @@ func TestRevokeToken_AuditEventHasReasonAndPreviousHash(t *testing.T) {
 		creation := n.store.State().NewEvents()[0]
 		n.applyWithComment("ann", "the comment", fsm.RevokeToken{Tenant: dev.Tenant, ID: bob.Token, Reason: reason})
 		revocation := n.store.State().NewEvents()[0]
-		require.Equal(t, want, revocation.Reason)
+		require.Equal(t, `owner: "bob" → none; kind: "admin" → none; role: "viewer" → none (`+want+")", revocation.Reason)
 		require.Equal(t, creation.After, revocation.Before)
 	}
 }

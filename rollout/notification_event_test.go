@@ -33,3 +33,11 @@ func TestNotification_FailedChangeCarriesTheErrorMessage(t *testing.T) {
 	require.Equal(t, "change.failed", notification.Kind)
 	require.Contains(t, string(notification.Data), "the request is based on revision")
 }
+
+func TestNotification_PolicyChangeNamesItsFields(t *testing.T) {
+	f := newMatrixFixtureWithFlagF(t)
+	seq, _ := f.state().AuditHead()
+	f.mustApply(fsm.SetPolicy{Scope: matrixEnv, Policy: model.Policy{EditorsMayKill: new(true)}})
+	notification := notify.After(f.state(), seq, subscription("*"))[0].Notice
+	require.Contains(t, string(notification.Data), "editorsMayKill: false → true")
+}

@@ -33,16 +33,17 @@ func advanceCommand(now time.Time, env *fsm.Environment, run fsm.DueSchedule) fs
 }
 
 // advanceSchedule proposes a schedule's transition, and returns the delay before a retry, or 0 on success. The request ID is derived from
-// the schedule and its due time, so a new leader's proposal is deduplicated.
+// the schedule and its due time, so a new leader's proposal is deduplicated, and the audit event names the schedule.
 func (s *session) advanceSchedule(now time.Time, env *fsm.Environment, run fsm.DueSchedule) (again time.Duration) {
 	c, id := advanceCommand(now, env, run), ""
 	if c.ID != "" && !run.At.IsZero() {
 		id = fmt.Sprintf("schedule/%s/%d", c.ID, run.At.Unix())
 	}
+	attempt := id
 	if s.rejectedIDs[id] { // for example during a freeze: the result is cached under this ID for a day, but the schedule is still due
-		id = ""
+		attempt = fmt.Sprintf("%s/%d", id, now.UnixNano())
 	}
-	receipt, err := s.controller.proposeWithID(s.ctx, id, s.term, nil, c)
+	receipt, err := s.controller.proposeWithID(s.ctx, attempt, s.term, nil, c)
 	if err == nil && receipt.Changed && !receipt.Replayed {
 		return 0
 	}

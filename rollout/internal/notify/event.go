@@ -7,6 +7,7 @@ import (
 
 	"github.com/hoistflags/hoist/fsm"
 	"github.com/hoistflags/hoist/fsm/model"
+	"github.com/hoistflags/hoist/internal/replay/fieldchange"
 	"github.com/hoistflags/hoist/internal/replay/itemnode"
 	"github.com/hoistflags/hoist/rollout/experiment"
 	"github.com/hoistflags/hoist/rollout/internal/safetext"
@@ -267,6 +268,9 @@ func eventOf(state *fsm.State, row *model.Audit) *Event {
 	}
 }
 
+// maxSettingsBytes limits the changed settings in the reason of an event.
+const maxSettingsBytes = 2000
+
 // reasonOf returns the reason of an audit event. For a failed change request the audit event has only error codes, so the message comes
 // from the request.
 func reasonOf(state *fsm.State, row *model.Audit) string {
@@ -276,7 +280,9 @@ func reasonOf(state *fsm.State, row *model.Audit) string {
 			return safetext.Clip(fsm.Reword(c.Cause))
 		}
 	}
-	reasons := slices.DeleteFunc(append([]string{safetext.Clip(row.Reason)}, shipWarnings(state, row)...),
+	changes, comment := fieldchange.Split(state.ReasonWithChanges(row))
+	reason := fieldchange.Join(safetext.Sanitize(changes, maxSettingsBytes), safetext.Clip(comment))
+	reasons := slices.DeleteFunc(append([]string{reason}, shipWarnings(state, row)...),
 		func(text string) bool { return text == "" })
 	return strings.Join(reasons, "; ")
 }

@@ -27,6 +27,10 @@ func TestAudit_LimitedTokenReadsOnlyItemsOfItsEnvironments(t *testing.T) {
 	}
 	for name, list := range map[string]func(token, environment string) apitest.Response{
 		"forward": listOverConnect("false"), "backward": listOverConnect("true"),
+		"CSV": func(token, environment string) apitest.Response {
+			return apitest.Post(t, web.URL+"/hoist.v1.AuditService/Export",
+				`{"filter":{"environment":"`+environment+`","includeReleases":true}}`, apitest.BearerHeader(token)...)
+		},
 		"REST": func(token, environment string) apitest.Response {
 			return apitest.Do(t, http.MethodGet, web.URL+"/api/v1/config/audit?environment="+environment, "", apitest.BearerHeader(token)...)
 		},

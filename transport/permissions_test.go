@@ -115,7 +115,7 @@ func TestPermissions_ProcedureMatrix(t *testing.T) {
 					continue // the empty request names the whole environment, which the state machine denies
 				}
 				body := "{}"
-				if procedure == "/hoist.v1.AuditService/List" {
+				if procedure == "/hoist.v1.AuditService/List" || procedure == "/hoist.v1.AuditService/Export" {
 					body = `{"filter":{"environment":"dev"}}`
 				}
 				a := apitest.Do(t, http.MethodPost, web.URL+procedure, body, "Content-Type", "application/json",

@@ -23,7 +23,7 @@ type scopeDecision struct {
 
 // scopeDecisions lists the methods of each service.
 var scopeDecisions = map[string]scopeDecision{
-	"Audit":        {unlimited: "List Verify"},
+	"Audit":        {unlimited: "List Export Verify"},
 	"Backup":       {denied: "Backup Restore"},
 	"Change":       {unlimited: "Get List", limited: "Move"},
 	"Cluster":      {denied: "Status Members Join Remove Transfer Snapshot Finalize Keyring"},

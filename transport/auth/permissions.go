@@ -100,7 +100,8 @@ var Procedures = map[string]Permission{
 	hoistv1connect.ScheduleServiceResumeProcedure: {Verb: fsm.SwitchSchedule{Running: true}.Verb()},
 	hoistv1connect.ScheduleServiceDeleteProcedure: {Verb: fsm.DropSchedule{}.Verb()},
 
-	hoistv1connect.AuditServiceListProcedure:   {Verb: fsm.VerbReadTenant}, // operations.HiddenAuditEvents checks the filter
+	hoistv1connect.AuditServiceListProcedure:   {Verb: fsm.VerbReadTenant}, // operations.AuditLog.Query checks the filter
+	hoistv1connect.AuditServiceExportProcedure: {Verb: fsm.VerbReadTenant},
 	hoistv1connect.AuditServiceVerifyProcedure: {Verb: fsm.VerbReadAudit},
 
 	// Past results reveal kills and who caused each change. A revert reveals only past definitions, as the history of a flag does.

@@ -1,8 +1,10 @@
 package service
 
 import (
+	"cmp"
 	"context"
 	"slices"
+	"strconv"
 	"time"
 
 	"google.golang.org/protobuf/types/known/timestamppb"
@@ -23,43 +25,81 @@ type auditService struct {
 // List returns a page of audit events in log order. By default it pages forward from after, so that an exporter misses nothing; a page can
 // then be empty and still report how far it scanned. With newest or before it pages backward.
 func (s auditService) List(ctx context.Context, r *hoistv1.ListAuditRequest) (*hoistv1.ListAuditResponse, error) {
-	caller, err := s.callerFrom(ctx)
-	if err != nil {
-		return nil, err
-	}
 	limit, err := rest.PageSize("limit", r.GetLimit())
 	if err != nil {
 		return nil, err
 	}
-	if err := s.reader.Await(ctx, r.GetRead()); err != nil {
-		return nil, err
-	}
-	state := s.store.State()
-	out := &hoistv1.ListAuditResponse{Position: s.position(state)}
-	out.HeadSeq, out.HeadHash = state.AuditHead()
-	want := auditFilter(caller.Tenant, r.GetFilter())
-	hidden, err := operations.HiddenAuditEvents(caller, want)
+	state, query, err := s.query(ctx, r.GetRead(), r.GetFilter(), r.GetEvidence())
 	if err != nil {
 		return nil, err
 	}
-	omitted := func(row model.Audit) bool {
-		return hidden(row) || r.GetFilter().GetOmitWorkloadSignIns() && row.Verb == fsm.SignInWorkload{}.Verb()
-	}
+	out := &hoistv1.ListAuditResponse{Position: s.position(state)}
+	out.HeadSeq, out.HeadHash = state.AuditHead()
+	var events []model.Audit
 	if !r.GetNewest() && r.GetBefore() == 0 {
-		rows, scanned, err := s.ops.EventsAfter(ctx, state, want, r.GetAfter(), limit)
-		for _, row := range slices.DeleteFunc(rows, omitted) {
-			out.Rows = append(out.Rows, operations.EncodeAuditEvent(state, row))
-		}
-		out.Scanned = scanned
-		return out, err
-	}
-	rows, err := s.ops.NewestEventsExcept(ctx, state, want, r.GetBefore(), limit, omitted)
-	for _, row := range slices.Backward(rows) {
-		if row.Seq > r.GetAfter() {
-			out.Rows = append(out.Rows, operations.EncodeAuditEvent(state, row.Audit))
+		events, out.Scanned, err = query.After(ctx, r.GetAfter(), limit)
+	} else {
+		var newest []model.Written
+		newest, err = query.Newest(ctx, r.GetBefore(), limit)
+		for _, event := range slices.Backward(newest) {
+			if event.Seq > r.GetAfter() {
+				events = append(events, event.Audit)
+			}
 		}
 	}
-	return out, err
+	if err != nil {
+		return nil, err
+	}
+	for _, event := range events {
+		row, err := query.Encode(event)
+		if err = cmp.Or(err, ctx.Err()); err != nil {
+			return nil, err
+		}
+		out.Rows = append(out.Rows, row)
+	}
+	return out, nil
+}
+
+// Export returns a part of the CSV file. The page token is the last sequence number that the previous part covers.
+func (s auditService) Export(ctx context.Context, r *hoistv1.ExportAuditRequest) (*hoistv1.ExportAuditResponse, error) {
+	after, isContinued := r.GetAfter(), r.GetPageToken() != ""
+	if isContinued {
+		var err error
+		if after, err = strconv.ParseUint(r.GetPageToken(), 10, 64); err != nil {
+			return nil, rest.Malformed("page_token", "must be the next_page_token of the previous response")
+		}
+	}
+	state, query, err := s.query(ctx, r.GetRead(), r.GetFilter(), true)
+	if err != nil {
+		return nil, err
+	}
+	part, err := query.WriteCSV(ctx, after, isContinued)
+	if err != nil {
+		return nil, err
+	}
+	out := &hoistv1.ExportAuditResponse{Csv: part.CSV, Events: int32(part.Events), Warning: part.Warning, Position: s.position(state)}
+	if part.Next > 0 {
+		out.NextPageToken = strconv.FormatUint(part.Next, 10)
+	}
+	return out, nil
+}
+
+// query waits for the requested state, and authorizes the filter.
+func (s auditService) query(
+	ctx context.Context, read *hoistv1.ReadOptions, filter *hoistv1.AuditFilter, withEvidence bool,
+) (*fsm.State, *operations.AuditQuery, error) {
+	caller, err := s.callerFrom(ctx)
+	if err != nil {
+		return nil, nil, err
+	}
+	if err := s.reader.Await(ctx, read); err != nil {
+		return nil, nil, err
+	}
+	state := s.store.State()
+	query, err := s.ops.Query(ctx, state, caller, auditFilter(caller.Tenant, filter), operations.AuditOptions{
+		IncludeReleases: filter.GetIncludeReleases(), OmitWorkloadSignIns: filter.GetOmitWorkloadSignIns(), WithEvidence: withEvidence,
+	})
+	return state, query, err
 }
 
 // Verify checks the hash chain of all audit events that this server stores, across tenants.

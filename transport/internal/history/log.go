@@ -99,18 +99,19 @@ const (
 	pageBytes  = 4 << 20
 )
 
-// auditLog reads the audit events up to the head of one state: from the archive as far as it reaches, and then from the state.
-type auditLog struct {
+// Log reads the audit events up to the head of one state: from the archive as far as it reaches, and then from the state.
+type Log struct {
 	state    *fsm.State
 	archive  Archive
 	archived uint64 // the last event to read from the archive; 0 if the archive is not used
 	head     uint64
 	recent   map[string][]byte // see recentRecord; filled on first use
+	newest   []model.Written   // the events after archived; filled by Find on first use
 }
 
-// openLog ignores an archive that holds another history than the state, as it briefly does during a restore. archive may be nil.
-func openLog(state *fsm.State, archive Archive) (*auditLog, error) {
-	l := &auditLog{state: state, archive: archive}
+// OpenLog ignores an archive that holds another history than the state, as it briefly does during a restore. archive may be nil.
+func OpenLog(state *fsm.State, archive Archive) (*Log, error) {
+	l := &Log{state: state, archive: archive}
 	l.head, _ = state.AuditHead()
 	if archive == nil {
 		return l, nil
@@ -132,8 +133,8 @@ func openLog(state *fsm.State, archive Archive) (*auditLog, error) {
 	return l, nil
 }
 
-// read returns up to limit events that follow after. It skips over missing events.
-func (l *auditLog) read(after uint64, limit int) ([]model.Written, error) {
+// Read returns up to limit events that follow after. It skips over missing events.
+func (l *Log) Read(after uint64, limit int) ([]model.Written, error) {
 	if after < l.archived {
 		events, err := l.archive.Rows(after, int(min(uint64(limit), l.archived-after)), pageBytes)
 		events = slices.DeleteFunc(events, func(w model.Written) bool { return w.Seq > l.archived })
@@ -144,8 +145,28 @@ func (l *auditLog) read(after uint64, limit int) ([]model.Written, error) {
 	return l.state.Written(after, limit), nil
 }
 
+// Find returns up to limit matching events that precede the event before, newest first. A before of 0 starts at the newest event.
+func (l *Log) Find(filter model.AuditFilter, before uint64, limit int) (found []model.Written, err error) {
+	if before == 0 {
+		before = l.head + 1
+	}
+	if l.newest == nil && before > l.archived+1 {
+		l.newest = l.state.Written(l.archived, math.MaxInt)
+	}
+	for i := len(l.newest) - 1; i >= 0 && len(found) < limit; i-- {
+		if w := &l.newest[i]; w.Seq < before && filter.Matches(&w.Audit) {
+			found = append(found, *w)
+		}
+	}
+	if l.archived == 0 || len(found) == limit {
+		return found, nil
+	}
+	older, err := l.archive.Find(filter, min(before, l.archived+1), limit-len(found))
+	return append(found, older...), err
+}
+
 // recentRecord returns the full definition with a digest if an audit event in the state has it, and otherwise nil.
-func (l *auditLog) recentRecord(digest string) []byte {
+func (l *Log) recentRecord(digest string) []byte {
 	if l.recent == nil {
 		l.recent = map[string][]byte{}
 		for _, w := range l.state.Written(0, math.MaxInt) {
@@ -157,11 +178,11 @@ func (l *auditLog) recentRecord(digest string) []byte {
 	return l.recent[digest]
 }
 
-// seek returns the newest event at or before a point. Its Seq is 0 if the log has none.
-func (l *auditLog) seek(p Point) (found model.Audit, err error) {
+// Locate returns the newest event at or before a point. Its Seq is 0 if the log has none.
+func (l *Log) Locate(p Point) (found model.Audit, err error) {
 	for low, high := uint64(0), l.head; low < high; {
 		middle := low + (high-low)/2
-		events, err := l.read(middle, 1)
+		events, err := l.Read(middle, 1)
 		if err != nil {
 			return found, err
 		}
@@ -176,10 +197,10 @@ func (l *auditLog) seek(p Point) (found model.Audit, err error) {
 
 // scan calls visit with the events of each write to env that follows the event after, oldest first. It fails if any event is missing,
 // because a missing event may belong to env.
-func (l *auditLog) scan(ctx context.Context, p Point, env *fsm.Environment, after uint64, visit func([]model.Written) error) error {
+func (l *Log) scan(ctx context.Context, p Point, env *fsm.Environment, after uint64, visit func([]model.Written) error) error {
 	var write []model.Written
 	for after < l.head {
-		events, err := l.read(after, pageEvents)
+		events, err := l.Read(after, pageEvents)
 		if err := cmp.Or(err, ctx.Err()); err != nil {
 			return err
 		}
@@ -206,7 +227,7 @@ func (l *auditLog) scan(ctx context.Context, p Point, env *fsm.Environment, afte
 	return visit(write)
 }
 
-func (l *auditLog) gapError(p Point, after uint64, next *model.Audit) error {
+func (l *Log) gapError(p Point, after uint64, next *model.Audit) error {
 	if after == l.archived {
 		return unavailable(p,
 			"this server has not archived audit events %d to %d yet; retry in a moment, or use another server", after+1, next.Seq-1)

@@ -51,7 +51,7 @@ type Past struct {
 	Revision uint64   // revision of the newest audit event at or before the point
 	Notes    []string // parts of the period since the point that the history does not cover
 
-	log     *auditLog
+	log     *Log
 	env     *fsm.Environment
 	point   Point
 	seq     uint64                // the newest audit event at or before the point
@@ -87,7 +87,7 @@ func load(ctx context.Context, state *fsm.State, env *fsm.Environment, archive A
 	if err := CheckNotDiscarded(state, at); err != nil {
 		return nil, err
 	}
-	log, err := openLog(state, archive)
+	log, err := OpenLog(state, archive)
 	if err != nil {
 		return nil, err
 	}
@@ -105,7 +105,7 @@ func load(ctx context.Context, state *fsm.State, env *fsm.Environment, archive A
 
 // locate sets Revision and seq.
 func (p *Past) locate(allowEarlier bool) error {
-	last, err := p.log.seek(p.point)
+	last, err := p.log.Locate(p.point)
 	if err != nil {
 		return err
 	}
@@ -113,7 +113,7 @@ func (p *Past) locate(allowEarlier bool) error {
 		p.Revision, p.seq = last.Index, last.Seq
 		return nil
 	}
-	creation, err := p.log.seek(Point{Revision: max(p.env.Created(), 1)})
+	creation, err := p.log.Locate(Point{Revision: max(p.env.Created(), 1)})
 	if err != nil {
 		return err
 	}
@@ -125,7 +125,7 @@ func (p *Past) locate(allowEarlier bool) error {
 		p.Revision, p.seq, p.Notes = creation.Index, creation.Seq, []string{begins}
 		return nil
 	}
-	oldest, err := p.log.read(0, 1)
+	oldest, err := p.log.Read(0, 1)
 	switch {
 	case err != nil:
 		return err

@@ -120,11 +120,11 @@ func (a auditAPI) listEvents(r *rest.Call, set func(*model.AuditFilter, *rest.Ca
 	if err != nil {
 		return nil, err
 	}
-	hidden, err := operations.HiddenAuditEvents(r.Caller, want)
+	query, err := a.ops.Audit.Query(r.HTTP.Context(), r.State, r.Caller, want, operations.AuditOptions{})
 	if err != nil {
 		return nil, err
 	}
-	rows, err := a.ops.Audit.NewestEventsExcept(r.HTTP.Context(), r.State, want, before, skip+limit+1, hidden)
+	rows, err := query.Newest(r.HTTP.Context(), before, skip+limit+1)
 	if err != nil {
 		return nil, err
 	}

@@ -220,11 +220,10 @@ test("audit log: filters, shows a diff, and exports what matches", async (t) => 
   await assertMarked(page, ["is"], ["is one of", "PL"]);
   await assertAccessible(page);
   const [download] = await Promise.all([page.waitForEvent("download"), button(page, "Export CSV").click()]);
-  const lines = readFileSync(await download.path(), "utf8")
-    .trim()
-    .split("\r\n");
+  const file = readFileSync(await download.path(), "utf8");
+  const lines = file.trim().split("\r\n");
   assert.equal(lines.length, 3);
-  assert.match(lines[2], /"flag.put","flag\/audited","admin",.*"'=HYPERLINK\(1\)"/);
+  assert.match(lines[2], /flag.put,flag\/audited,audited,.*PL.*,admin,,,'=HYPERLINK\(1\),/);
   await typeInto(page.getByLabel("Until"), "2020-01-01T09:00");
   await page.getByText("No audit events match").waitFor();
   assert.equal(new URL(page.url()).searchParams.get("until"), "2020-01-01T00:00:00Z");

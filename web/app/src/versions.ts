@@ -29,8 +29,8 @@ export function parseTarget(target: string | undefined): { kind: string; key: st
   return { kind, key };
 }
 
-/** loadEvents returns the newest audit events that match a filter, newest first. */
-export async function loadEvents(filter: AuditFilterJson, limit: number): Promise<AuditRowJson[]> {
+/** loadEvents returns the newest audit events that match a filter, newest first. Their evidence takes longer to read. */
+export async function loadEvents(filter: AuditFilterJson, limit: number, { evidence = false } = {}): Promise<AuditRowJson[]> {
   const events: AuditRowJson[] = [];
   for (;;) {
     const size = Math.min(1000, limit - events.length);
@@ -39,6 +39,7 @@ export async function loadEvents(filter: AuditFilterJson, limit: number): Promis
       before: events.at(-1)?.seq,
       limit: size,
       filter,
+      evidence,
     });
     events.push(...rows.reverse());
     if (rows.length < size || events.length >= limit) {

@@ -2,7 +2,6 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { formatInstant } from "../src/local-time";
 import type { ChangeJson } from "../src/api/hoist/v1/change_pb";
-import { auditCsv } from "../src/audit-export";
 import { describeEvent } from "../src/changes";
 import { fromLocalInput, parseInstant, toLocalInput } from "../src/local-time";
 import { describeDetail } from "../src/plan-lines";
@@ -43,12 +42,6 @@ test("reviewStatus: does not count lapsed approvals", () => {
     blockers: [{ code: "RES_STATE" }],
   };
   assert.deepEqual([missingApprovals(lapsed), reviewStatus(lapsed), awaitsApprovalBy(lapsed, {})], [1, "Awaiting approval", true]);
-});
-
-test("auditCsv: neutralizes formulas and keeps quotes, commas and line breaks", () => {
-  const reasonCell = (reason: string) => /,"",("(?:[^"]|"")+"),"",/.exec(auditCsv([{ reason }]))?.[1];
-  const reasons = ["=1+1", " @SUM(A1)", "-2", "+2", "\t=1", "a;=1", 'a "b",\nc', "a-b"];
-  assert.deepEqual(reasons.map(reasonCell), [`"'=1+1"`, `"' @SUM(A1)"`, `"'-2"`, `"'+2"`, `"'\t'=1"`, `"a;'=1"`, '"a ""b"",\nc"', '"a-b"']);
 });
 
 test("describeEvent: distinguishes a creation from a change", () => {

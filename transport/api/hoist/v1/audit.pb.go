@@ -32,8 +32,10 @@ type ListAuditRequest struct {
 	Newest bool `protobuf:"varint,3,opt,name=newest,proto3" json:"newest,omitempty"`
 	// Alternative to `after`: returns the newest events before this sequence number. For the previous
 	// page, pass the first sequence number of the current page.
-	Before        uint64       `protobuf:"varint,4,opt,name=before,proto3" json:"before,omitempty"`
-	Filter        *AuditFilter `protobuf:"bytes,5,opt,name=filter,proto3" json:"filter,omitempty"`
+	Before uint64       `protobuf:"varint,4,opt,name=before,proto3" json:"before,omitempty"`
+	Filter *AuditFilter `protobuf:"bytes,5,opt,name=filter,proto3" json:"filter,omitempty"`
+	// Sets the field `evidence` of each event.
+	Evidence      bool         `protobuf:"varint,6,opt,name=evidence,proto3" json:"evidence,omitempty"`
 	Read          *ReadOptions `protobuf:"bytes,15,opt,name=read,proto3" json:"read,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -104,6 +106,13 @@ func (x *ListAuditRequest) GetFilter() *AuditFilter {
 	return nil
 }
 
+func (x *ListAuditRequest) GetEvidence() bool {
+	if x != nil {
+		return x.Evidence
+	}
+	return false
+}
+
 func (x *ListAuditRequest) GetRead() *ReadOptions {
 	if x != nil {
 		return x.Read
@@ -129,8 +138,11 @@ type AuditFilter struct {
 	Until *timestamppb.Timestamp `protobuf:"bytes,8,opt,name=until,proto3" json:"until,omitempty"`
 	// Omits the events with the verb workload.sign-in.
 	OmitWorkloadSignIns bool `protobuf:"varint,9,opt,name=omit_workload_sign_ins,json=omitWorkloadSignIns,proto3" json:"omit_workload_sign_ins,omitempty"`
-	unknownFields       protoimpl.UnknownFields
-	sizeCache           protoimpl.SizeCache
+	// If the target is a flag, also selects the events of its rollouts and experiments. A token that
+	// is limited to some environments reads such events only with this field.
+	IncludeReleases bool `protobuf:"varint,10,opt,name=include_releases,json=includeReleases,proto3" json:"include_releases,omitempty"`
+	unknownFields   protoimpl.UnknownFields
+	sizeCache       protoimpl.SizeCache
 }
 
 func (x *AuditFilter) Reset() {
@@ -222,6 +234,13 @@ func (x *AuditFilter) GetUntil() *timestamppb.Timestamp {
 func (x *AuditFilter) GetOmitWorkloadSignIns() bool {
 	if x != nil {
 		return x.OmitWorkloadSignIns
+	}
+	return false
+}
+
+func (x *AuditFilter) GetIncludeReleases() bool {
+	if x != nil {
+		return x.IncludeReleases
 	}
 	return false
 }
@@ -330,7 +349,8 @@ type AuditRow struct {
 	Approvals string `protobuf:"bytes,15,opt,name=approvals,proto3" json:"approvals,omitempty"`
 	// The request that made the write, while it or the written version is retained. The hash does
 	// not cover it.
-	Origin        *ChangeOrigin `protobuf:"bytes,16,opt,name=origin,proto3" json:"origin,omitempty"`
+	Origin        *ChangeOrigin  `protobuf:"bytes,16,opt,name=origin,proto3" json:"origin,omitempty"`
+	Evidence      *AuditEvidence `protobuf:"bytes,17,opt,name=evidence,proto3" json:"evidence,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -477,6 +497,278 @@ func (x *AuditRow) GetOrigin() *ChangeOrigin {
 	return nil
 }
 
+func (x *AuditRow) GetEvidence() *AuditEvidence {
+	if x != nil {
+		return x.Evidence
+	}
+	return nil
+}
+
+// AuditEvidence is derived from the archived events. A value that they lack is "not recorded".
+type AuditEvidence struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// Who wrote the request, or made a direct write. For an automatic write, who started its cause.
+	Authors   []string `protobuf:"bytes,1,rep,name=authors,proto3" json:"authors,omitempty"`
+	Approvers []string `protobuf:"bytes,2,rep,name=approvers,proto3" json:"approvers,omitempty"`
+	// The ID of the change request or promotion.
+	ChangeId string `protobuf:"bytes,3,opt,name=change_id,json=changeId,proto3" json:"change_id,omitempty"`
+	Title    string `protobuf:"bytes,4,opt,name=title,proto3" json:"title,omitempty"`
+	Reason   string `protobuf:"bytes,5,opt,name=reason,proto3" json:"reason,omitempty"`
+	// What the event changed, such as "enabled false → true".
+	Changes []string `protobuf:"bytes,6,rep,name=changes,proto3" json:"changes,omitempty"`
+	// What made an automatic write, such as rollout/ID or schedule/ID.
+	Cause string `protobuf:"bytes,7,opt,name=cause,proto3" json:"cause,omitempty"`
+	// The key of the flag that the event concerns.
+	Flag string `protobuf:"bytes,8,opt,name=flag,proto3" json:"flag,omitempty"`
+	// The state of an emergency change's review, such as "open" or "approved by ada".
+	Review        string `protobuf:"bytes,9,opt,name=review,proto3" json:"review,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *AuditEvidence) Reset() {
+	*x = AuditEvidence{}
+	mi := &file_hoist_v1_audit_proto_msgTypes[4]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *AuditEvidence) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*AuditEvidence) ProtoMessage() {}
+
+func (x *AuditEvidence) ProtoReflect() protoreflect.Message {
+	mi := &file_hoist_v1_audit_proto_msgTypes[4]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use AuditEvidence.ProtoReflect.Descriptor instead.
+func (*AuditEvidence) Descriptor() ([]byte, []int) {
+	return file_hoist_v1_audit_proto_rawDescGZIP(), []int{4}
+}
+
+func (x *AuditEvidence) GetAuthors() []string {
+	if x != nil {
+		return x.Authors
+	}
+	return nil
+}
+
+func (x *AuditEvidence) GetApprovers() []string {
+	if x != nil {
+		return x.Approvers
+	}
+	return nil
+}
+
+func (x *AuditEvidence) GetChangeId() string {
+	if x != nil {
+		return x.ChangeId
+	}
+	return ""
+}
+
+func (x *AuditEvidence) GetTitle() string {
+	if x != nil {
+		return x.Title
+	}
+	return ""
+}
+
+func (x *AuditEvidence) GetReason() string {
+	if x != nil {
+		return x.Reason
+	}
+	return ""
+}
+
+func (x *AuditEvidence) GetChanges() []string {
+	if x != nil {
+		return x.Changes
+	}
+	return nil
+}
+
+func (x *AuditEvidence) GetCause() string {
+	if x != nil {
+		return x.Cause
+	}
+	return ""
+}
+
+func (x *AuditEvidence) GetFlag() string {
+	if x != nil {
+		return x.Flag
+	}
+	return ""
+}
+
+func (x *AuditEvidence) GetReview() string {
+	if x != nil {
+		return x.Review
+	}
+	return ""
+}
+
+type ExportAuditRequest struct {
+	state  protoimpl.MessageState `protogen:"open.v1"`
+	Filter *AuditFilter           `protobuf:"bytes,1,opt,name=filter,proto3" json:"filter,omitempty"`
+	// Exports only events with a greater sequence number.
+	After uint64 `protobuf:"varint,2,opt,name=after,proto3" json:"after,omitempty"`
+	// The previous response's next_page_token.
+	PageToken     string       `protobuf:"bytes,3,opt,name=page_token,json=pageToken,proto3" json:"page_token,omitempty"`
+	Read          *ReadOptions `protobuf:"bytes,15,opt,name=read,proto3" json:"read,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ExportAuditRequest) Reset() {
+	*x = ExportAuditRequest{}
+	mi := &file_hoist_v1_audit_proto_msgTypes[5]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ExportAuditRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ExportAuditRequest) ProtoMessage() {}
+
+func (x *ExportAuditRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_hoist_v1_audit_proto_msgTypes[5]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ExportAuditRequest.ProtoReflect.Descriptor instead.
+func (*ExportAuditRequest) Descriptor() ([]byte, []int) {
+	return file_hoist_v1_audit_proto_rawDescGZIP(), []int{5}
+}
+
+func (x *ExportAuditRequest) GetFilter() *AuditFilter {
+	if x != nil {
+		return x.Filter
+	}
+	return nil
+}
+
+func (x *ExportAuditRequest) GetAfter() uint64 {
+	if x != nil {
+		return x.After
+	}
+	return 0
+}
+
+func (x *ExportAuditRequest) GetPageToken() string {
+	if x != nil {
+		return x.PageToken
+	}
+	return ""
+}
+
+func (x *ExportAuditRequest) GetRead() *ReadOptions {
+	if x != nil {
+		return x.Read
+	}
+	return nil
+}
+
+type ExportAuditResponse struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The next lines of the file. The first part begins with the header.
+	Csv string `protobuf:"bytes,1,opt,name=csv,proto3" json:"csv,omitempty"`
+	// The number of events in this part.
+	Events int32 `protobuf:"varint,2,opt,name=events,proto3" json:"events,omitempty"`
+	// Empty after the last part.
+	NextPageToken string `protobuf:"bytes,3,opt,name=next_page_token,json=nextPageToken,proto3" json:"next_page_token,omitempty"`
+	// Why the file lacks events of the requested period; only in the first part.
+	Warning       string    `protobuf:"bytes,4,opt,name=warning,proto3" json:"warning,omitempty"`
+	Position      *Position `protobuf:"bytes,15,opt,name=position,proto3" json:"position,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ExportAuditResponse) Reset() {
+	*x = ExportAuditResponse{}
+	mi := &file_hoist_v1_audit_proto_msgTypes[6]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ExportAuditResponse) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ExportAuditResponse) ProtoMessage() {}
+
+func (x *ExportAuditResponse) ProtoReflect() protoreflect.Message {
+	mi := &file_hoist_v1_audit_proto_msgTypes[6]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ExportAuditResponse.ProtoReflect.Descriptor instead.
+func (*ExportAuditResponse) Descriptor() ([]byte, []int) {
+	return file_hoist_v1_audit_proto_rawDescGZIP(), []int{6}
+}
+
+func (x *ExportAuditResponse) GetCsv() string {
+	if x != nil {
+		return x.Csv
+	}
+	return ""
+}
+
+func (x *ExportAuditResponse) GetEvents() int32 {
+	if x != nil {
+		return x.Events
+	}
+	return 0
+}
+
+func (x *ExportAuditResponse) GetNextPageToken() string {
+	if x != nil {
+		return x.NextPageToken
+	}
+	return ""
+}
+
+func (x *ExportAuditResponse) GetWarning() string {
+	if x != nil {
+		return x.Warning
+	}
+	return ""
+}
+
+func (x *ExportAuditResponse) GetPosition() *Position {
+	if x != nil {
+		return x.Position
+	}
+	return nil
+}
+
 type VerifyAuditRequest struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	unknownFields protoimpl.UnknownFields
@@ -485,7 +777,7 @@ type VerifyAuditRequest struct {
 
 func (x *VerifyAuditRequest) Reset() {
 	*x = VerifyAuditRequest{}
-	mi := &file_hoist_v1_audit_proto_msgTypes[4]
+	mi := &file_hoist_v1_audit_proto_msgTypes[7]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -497,7 +789,7 @@ func (x *VerifyAuditRequest) String() string {
 func (*VerifyAuditRequest) ProtoMessage() {}
 
 func (x *VerifyAuditRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_hoist_v1_audit_proto_msgTypes[4]
+	mi := &file_hoist_v1_audit_proto_msgTypes[7]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -510,7 +802,7 @@ func (x *VerifyAuditRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use VerifyAuditRequest.ProtoReflect.Descriptor instead.
 func (*VerifyAuditRequest) Descriptor() ([]byte, []int) {
-	return file_hoist_v1_audit_proto_rawDescGZIP(), []int{4}
+	return file_hoist_v1_audit_proto_rawDescGZIP(), []int{7}
 }
 
 type VerifyAuditResponse struct {
@@ -535,7 +827,7 @@ type VerifyAuditResponse struct {
 
 func (x *VerifyAuditResponse) Reset() {
 	*x = VerifyAuditResponse{}
-	mi := &file_hoist_v1_audit_proto_msgTypes[5]
+	mi := &file_hoist_v1_audit_proto_msgTypes[8]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -547,7 +839,7 @@ func (x *VerifyAuditResponse) String() string {
 func (*VerifyAuditResponse) ProtoMessage() {}
 
 func (x *VerifyAuditResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_hoist_v1_audit_proto_msgTypes[5]
+	mi := &file_hoist_v1_audit_proto_msgTypes[8]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -560,7 +852,7 @@ func (x *VerifyAuditResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use VerifyAuditResponse.ProtoReflect.Descriptor instead.
 func (*VerifyAuditResponse) Descriptor() ([]byte, []int) {
-	return file_hoist_v1_audit_proto_rawDescGZIP(), []int{5}
+	return file_hoist_v1_audit_proto_rawDescGZIP(), []int{8}
 }
 
 func (x *VerifyAuditResponse) GetRows() uint64 {
@@ -632,7 +924,7 @@ type AuditFinding struct {
 
 func (x *AuditFinding) Reset() {
 	*x = AuditFinding{}
-	mi := &file_hoist_v1_audit_proto_msgTypes[6]
+	mi := &file_hoist_v1_audit_proto_msgTypes[9]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -644,7 +936,7 @@ func (x *AuditFinding) String() string {
 func (*AuditFinding) ProtoMessage() {}
 
 func (x *AuditFinding) ProtoReflect() protoreflect.Message {
-	mi := &file_hoist_v1_audit_proto_msgTypes[6]
+	mi := &file_hoist_v1_audit_proto_msgTypes[9]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -657,7 +949,7 @@ func (x *AuditFinding) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AuditFinding.ProtoReflect.Descriptor instead.
 func (*AuditFinding) Descriptor() ([]byte, []int) {
-	return file_hoist_v1_audit_proto_rawDescGZIP(), []int{6}
+	return file_hoist_v1_audit_proto_rawDescGZIP(), []int{9}
 }
 
 func (x *AuditFinding) GetSeq() uint64 {
@@ -685,14 +977,15 @@ var File_hoist_v1_audit_proto protoreflect.FileDescriptor
 
 const file_hoist_v1_audit_proto_rawDesc = "" +
 	"\n" +
-	"\x14hoist/v1/audit.proto\x12\bhoist.v1\x1a\x1fgoogle/protobuf/timestamp.proto\x1a\x15hoist/v1/common.proto\"\xc8\x01\n" +
+	"\x14hoist/v1/audit.proto\x12\bhoist.v1\x1a\x1fgoogle/protobuf/timestamp.proto\x1a\x15hoist/v1/common.proto\"\xe4\x01\n" +
 	"\x10ListAuditRequest\x12\x14\n" +
 	"\x05after\x18\x01 \x01(\x04R\x05after\x12\x14\n" +
 	"\x05limit\x18\x02 \x01(\x05R\x05limit\x12\x16\n" +
 	"\x06newest\x18\x03 \x01(\bR\x06newest\x12\x16\n" +
 	"\x06before\x18\x04 \x01(\x04R\x06before\x12-\n" +
-	"\x06filter\x18\x05 \x01(\v2\x15.hoist.v1.AuditFilterR\x06filter\x12)\n" +
-	"\x04read\x18\x0f \x01(\v2\x15.hoist.v1.ReadOptionsR\x04read\"\xd0\x02\n" +
+	"\x06filter\x18\x05 \x01(\v2\x15.hoist.v1.AuditFilterR\x06filter\x12\x1a\n" +
+	"\bevidence\x18\x06 \x01(\bR\bevidence\x12)\n" +
+	"\x04read\x18\x0f \x01(\v2\x15.hoist.v1.ReadOptionsR\x04read\"\xfb\x02\n" +
 	"\vAuditFilter\x12 \n" +
 	"\venvironment\x18\x01 \x01(\tR\venvironment\x12\x16\n" +
 	"\x06target\x18\x02 \x01(\tR\x06target\x12\x1f\n" +
@@ -703,13 +996,15 @@ const file_hoist_v1_audit_proto_rawDesc = "" +
 	"\x04verb\x18\x06 \x01(\tR\x04verb\x120\n" +
 	"\x05since\x18\a \x01(\v2\x1a.google.protobuf.TimestampR\x05since\x120\n" +
 	"\x05until\x18\b \x01(\v2\x1a.google.protobuf.TimestampR\x05until\x123\n" +
-	"\x16omit_workload_sign_ins\x18\t \x01(\bR\x13omitWorkloadSignIns\"\xbd\x01\n" +
+	"\x16omit_workload_sign_ins\x18\t \x01(\bR\x13omitWorkloadSignIns\x12)\n" +
+	"\x10include_releases\x18\n" +
+	" \x01(\bR\x0fincludeReleases\"\xbd\x01\n" +
 	"\x11ListAuditResponse\x12&\n" +
 	"\x04rows\x18\x01 \x03(\v2\x12.hoist.v1.AuditRowR\x04rows\x12\x19\n" +
 	"\bhead_seq\x18\x02 \x01(\x04R\aheadSeq\x12\x1b\n" +
 	"\thead_hash\x18\x03 \x01(\tR\bheadHash\x12\x18\n" +
 	"\ascanned\x18\x04 \x01(\x04R\ascanned\x12.\n" +
-	"\bposition\x18\x0f \x01(\v2\x12.hoist.v1.PositionR\bposition\"\xdf\x03\n" +
+	"\bposition\x18\x0f \x01(\v2\x12.hoist.v1.PositionR\bposition\"\x94\x04\n" +
 	"\bAuditRow\x12\x10\n" +
 	"\x03seq\x18\x01 \x01(\x04R\x03seq\x12\x1a\n" +
 	"\brevision\x18\x02 \x01(\x04R\brevision\x12*\n" +
@@ -728,7 +1023,30 @@ const file_hoist_v1_audit_proto_rawDesc = "" +
 	"\x04hash\x18\r \x01(\tR\x04hash\x12%\n" +
 	"\x0ecorrelation_id\x18\x0e \x01(\tR\rcorrelationId\x12\x1c\n" +
 	"\tapprovals\x18\x0f \x01(\tR\tapprovals\x12.\n" +
-	"\x06origin\x18\x10 \x01(\v2\x16.hoist.v1.ChangeOriginR\x06origin\"\x14\n" +
+	"\x06origin\x18\x10 \x01(\v2\x16.hoist.v1.ChangeOriginR\x06origin\x123\n" +
+	"\bevidence\x18\x11 \x01(\v2\x17.hoist.v1.AuditEvidenceR\bevidence\"\xee\x01\n" +
+	"\rAuditEvidence\x12\x18\n" +
+	"\aauthors\x18\x01 \x03(\tR\aauthors\x12\x1c\n" +
+	"\tapprovers\x18\x02 \x03(\tR\tapprovers\x12\x1b\n" +
+	"\tchange_id\x18\x03 \x01(\tR\bchangeId\x12\x14\n" +
+	"\x05title\x18\x04 \x01(\tR\x05title\x12\x16\n" +
+	"\x06reason\x18\x05 \x01(\tR\x06reason\x12\x18\n" +
+	"\achanges\x18\x06 \x03(\tR\achanges\x12\x14\n" +
+	"\x05cause\x18\a \x01(\tR\x05cause\x12\x12\n" +
+	"\x04flag\x18\b \x01(\tR\x04flag\x12\x16\n" +
+	"\x06review\x18\t \x01(\tR\x06review\"\xa3\x01\n" +
+	"\x12ExportAuditRequest\x12-\n" +
+	"\x06filter\x18\x01 \x01(\v2\x15.hoist.v1.AuditFilterR\x06filter\x12\x14\n" +
+	"\x05after\x18\x02 \x01(\x04R\x05after\x12\x1d\n" +
+	"\n" +
+	"page_token\x18\x03 \x01(\tR\tpageToken\x12)\n" +
+	"\x04read\x18\x0f \x01(\v2\x15.hoist.v1.ReadOptionsR\x04read\"\xb1\x01\n" +
+	"\x13ExportAuditResponse\x12\x10\n" +
+	"\x03csv\x18\x01 \x01(\tR\x03csv\x12\x16\n" +
+	"\x06events\x18\x02 \x01(\x05R\x06events\x12&\n" +
+	"\x0fnext_page_token\x18\x03 \x01(\tR\rnextPageToken\x12\x18\n" +
+	"\awarning\x18\x04 \x01(\tR\awarning\x12.\n" +
+	"\bposition\x18\x0f \x01(\v2\x12.hoist.v1.PositionR\bposition\"\x14\n" +
 	"\x12VerifyAuditRequest\"\xa0\x02\n" +
 	"\x13VerifyAuditResponse\x12\x12\n" +
 	"\x04rows\x18\x01 \x01(\x04R\x04rows\x12\x14\n" +
@@ -743,9 +1061,10 @@ const file_hoist_v1_audit_proto_rawDesc = "" +
 	"\fAuditFinding\x12\x10\n" +
 	"\x03seq\x18\x01 \x01(\x04R\x03seq\x12\x14\n" +
 	"\x05where\x18\x02 \x01(\tR\x05where\x12\x10\n" +
-	"\x03why\x18\x03 \x01(\tR\x03why2\x96\x01\n" +
+	"\x03why\x18\x03 \x01(\tR\x03why2\xdd\x01\n" +
 	"\fAuditService\x12?\n" +
 	"\x04List\x12\x1a.hoist.v1.ListAuditRequest\x1a\x1b.hoist.v1.ListAuditResponse\x12E\n" +
+	"\x06Export\x12\x1c.hoist.v1.ExportAuditRequest\x1a\x1d.hoist.v1.ExportAuditResponse\x12E\n" +
 	"\x06Verify\x12\x1c.hoist.v1.VerifyAuditRequest\x1a\x1d.hoist.v1.VerifyAuditResponseB<Z:github.com/hoistflags/hoist/transport/api/hoist/v1;hoistv1b\x06proto3"
 
 var (
@@ -760,43 +1079,52 @@ func file_hoist_v1_audit_proto_rawDescGZIP() []byte {
 	return file_hoist_v1_audit_proto_rawDescData
 }
 
-var file_hoist_v1_audit_proto_msgTypes = make([]protoimpl.MessageInfo, 7)
+var file_hoist_v1_audit_proto_msgTypes = make([]protoimpl.MessageInfo, 10)
 var file_hoist_v1_audit_proto_goTypes = []any{
 	(*ListAuditRequest)(nil),      // 0: hoist.v1.ListAuditRequest
 	(*AuditFilter)(nil),           // 1: hoist.v1.AuditFilter
 	(*ListAuditResponse)(nil),     // 2: hoist.v1.ListAuditResponse
 	(*AuditRow)(nil),              // 3: hoist.v1.AuditRow
-	(*VerifyAuditRequest)(nil),    // 4: hoist.v1.VerifyAuditRequest
-	(*VerifyAuditResponse)(nil),   // 5: hoist.v1.VerifyAuditResponse
-	(*AuditFinding)(nil),          // 6: hoist.v1.AuditFinding
-	(*ReadOptions)(nil),           // 7: hoist.v1.ReadOptions
-	(*timestamppb.Timestamp)(nil), // 8: google.protobuf.Timestamp
-	(*Position)(nil),              // 9: hoist.v1.Position
-	(*Actor)(nil),                 // 10: hoist.v1.Actor
-	(*ChangeOrigin)(nil),          // 11: hoist.v1.ChangeOrigin
+	(*AuditEvidence)(nil),         // 4: hoist.v1.AuditEvidence
+	(*ExportAuditRequest)(nil),    // 5: hoist.v1.ExportAuditRequest
+	(*ExportAuditResponse)(nil),   // 6: hoist.v1.ExportAuditResponse
+	(*VerifyAuditRequest)(nil),    // 7: hoist.v1.VerifyAuditRequest
+	(*VerifyAuditResponse)(nil),   // 8: hoist.v1.VerifyAuditResponse
+	(*AuditFinding)(nil),          // 9: hoist.v1.AuditFinding
+	(*ReadOptions)(nil),           // 10: hoist.v1.ReadOptions
+	(*timestamppb.Timestamp)(nil), // 11: google.protobuf.Timestamp
+	(*Position)(nil),              // 12: hoist.v1.Position
+	(*Actor)(nil),                 // 13: hoist.v1.Actor
+	(*ChangeOrigin)(nil),          // 14: hoist.v1.ChangeOrigin
 }
 var file_hoist_v1_audit_proto_depIdxs = []int32{
 	1,  // 0: hoist.v1.ListAuditRequest.filter:type_name -> hoist.v1.AuditFilter
-	7,  // 1: hoist.v1.ListAuditRequest.read:type_name -> hoist.v1.ReadOptions
-	8,  // 2: hoist.v1.AuditFilter.since:type_name -> google.protobuf.Timestamp
-	8,  // 3: hoist.v1.AuditFilter.until:type_name -> google.protobuf.Timestamp
+	10, // 1: hoist.v1.ListAuditRequest.read:type_name -> hoist.v1.ReadOptions
+	11, // 2: hoist.v1.AuditFilter.since:type_name -> google.protobuf.Timestamp
+	11, // 3: hoist.v1.AuditFilter.until:type_name -> google.protobuf.Timestamp
 	3,  // 4: hoist.v1.ListAuditResponse.rows:type_name -> hoist.v1.AuditRow
-	9,  // 5: hoist.v1.ListAuditResponse.position:type_name -> hoist.v1.Position
-	8,  // 6: hoist.v1.AuditRow.at:type_name -> google.protobuf.Timestamp
-	10, // 7: hoist.v1.AuditRow.actor:type_name -> hoist.v1.Actor
-	11, // 8: hoist.v1.AuditRow.origin:type_name -> hoist.v1.ChangeOrigin
-	6,  // 9: hoist.v1.VerifyAuditResponse.findings:type_name -> hoist.v1.AuditFinding
-	8,  // 10: hoist.v1.VerifyAuditResponse.expired_at:type_name -> google.protobuf.Timestamp
-	9,  // 11: hoist.v1.VerifyAuditResponse.position:type_name -> hoist.v1.Position
-	0,  // 12: hoist.v1.AuditService.List:input_type -> hoist.v1.ListAuditRequest
-	4,  // 13: hoist.v1.AuditService.Verify:input_type -> hoist.v1.VerifyAuditRequest
-	2,  // 14: hoist.v1.AuditService.List:output_type -> hoist.v1.ListAuditResponse
-	5,  // 15: hoist.v1.AuditService.Verify:output_type -> hoist.v1.VerifyAuditResponse
-	14, // [14:16] is the sub-list for method output_type
-	12, // [12:14] is the sub-list for method input_type
-	12, // [12:12] is the sub-list for extension type_name
-	12, // [12:12] is the sub-list for extension extendee
-	0,  // [0:12] is the sub-list for field type_name
+	12, // 5: hoist.v1.ListAuditResponse.position:type_name -> hoist.v1.Position
+	11, // 6: hoist.v1.AuditRow.at:type_name -> google.protobuf.Timestamp
+	13, // 7: hoist.v1.AuditRow.actor:type_name -> hoist.v1.Actor
+	14, // 8: hoist.v1.AuditRow.origin:type_name -> hoist.v1.ChangeOrigin
+	4,  // 9: hoist.v1.AuditRow.evidence:type_name -> hoist.v1.AuditEvidence
+	1,  // 10: hoist.v1.ExportAuditRequest.filter:type_name -> hoist.v1.AuditFilter
+	10, // 11: hoist.v1.ExportAuditRequest.read:type_name -> hoist.v1.ReadOptions
+	12, // 12: hoist.v1.ExportAuditResponse.position:type_name -> hoist.v1.Position
+	9,  // 13: hoist.v1.VerifyAuditResponse.findings:type_name -> hoist.v1.AuditFinding
+	11, // 14: hoist.v1.VerifyAuditResponse.expired_at:type_name -> google.protobuf.Timestamp
+	12, // 15: hoist.v1.VerifyAuditResponse.position:type_name -> hoist.v1.Position
+	0,  // 16: hoist.v1.AuditService.List:input_type -> hoist.v1.ListAuditRequest
+	5,  // 17: hoist.v1.AuditService.Export:input_type -> hoist.v1.ExportAuditRequest
+	7,  // 18: hoist.v1.AuditService.Verify:input_type -> hoist.v1.VerifyAuditRequest
+	2,  // 19: hoist.v1.AuditService.List:output_type -> hoist.v1.ListAuditResponse
+	6,  // 20: hoist.v1.AuditService.Export:output_type -> hoist.v1.ExportAuditResponse
+	8,  // 21: hoist.v1.AuditService.Verify:output_type -> hoist.v1.VerifyAuditResponse
+	19, // [19:22] is the sub-list for method output_type
+	16, // [16:19] is the sub-list for method input_type
+	16, // [16:16] is the sub-list for extension type_name
+	16, // [16:16] is the sub-list for extension extendee
+	0,  // [0:16] is the sub-list for field type_name
 }
 
 func init() { file_hoist_v1_audit_proto_init() }
@@ -811,7 +1139,7 @@ func file_hoist_v1_audit_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_hoist_v1_audit_proto_rawDesc), len(file_hoist_v1_audit_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   7,
+			NumMessages:   10,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

@@ -3,7 +3,7 @@ import { useState } from "preact/hooks";
 import { api } from "../api";
 import type { AuditFilterJson } from "../api/hoist/v1/audit_pb";
 import { href, query, setParameter } from "../address";
-import { auditCsv } from "../audit-export";
+import { exportCsv } from "../audit-export";
 import { verbGroups } from "../changes";
 import { counted } from "../format";
 import { useLoaded } from "../loaded";
@@ -19,30 +19,12 @@ import { EventList } from "./audit-event";
 
 const pageSize = 100;
 
-/** An export is built in the browser's memory. */
-const maxExported = 100_000;
-
 /** verify has the server verify its audit hash chain. */
 async function verify(): Promise<void> {
   const { rows, findings } = await api.read("AuditService/Verify", {});
   toast.value = findings?.length
     ? { text: `Audit log verification failed: ${findings[0]?.why}. ${counted(findings.length, "finding")} in all.`, harm: true }
     : { text: `The hash chain of all ${Number(rows ?? 0).toLocaleString("en")} audit events on this server is intact.` };
-}
-
-/** exportCsv downloads all events that match the filter, not only those on the screen. */
-async function exportCsv(filter: AuditFilterJson): Promise<void> {
-  const rows = await loadEvents(filter, maxExported + 1);
-  if (rows.length > maxExported) {
-    throw new Error(`More than ${counted(maxExported, "event")} match. Choose a shorter time range.`);
-  }
-  const link = Object.assign(document.createElement("a"), {
-    href: URL.createObjectURL(new Blob([auditCsv(rows.reverse())], { type: "text/csv" })),
-    download: `hoist-audit-${filter.environment ?? "all"}.csv`,
-  });
-  link.click();
-  URL.revokeObjectURL(link.href);
-  toast.value = { text: `Exported ${counted(rows.length, "event")}.` };
 }
 
 function TaskButton({ label, task }: { label: string; task: () => Promise<void> }) {

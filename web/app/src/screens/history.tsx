@@ -18,7 +18,7 @@ import { LoadState } from "../parts/load-state";
 import { missingRole } from "../permissions";
 import { withoutAdvice } from "../request-findings";
 import { flags, rolloutsOf } from "../store";
-import { loadVersions, type ObjectRef } from "../versions";
+import { loadEvents, loadVersions, type ObjectRef, parseTarget } from "../versions";
 import { confirmRestore, UndoButton } from "./restore";
 
 interface Entry {
@@ -26,42 +26,48 @@ interface Entry {
   event: AuditRowJson;
   summary: string;
   version?: VersionJson;
-  /** The ID of the rollout that started or ended. */
-  rollout?: string;
+  /** The rollout or experiment of the event. */
+  release?: { kind: string; key: string };
   /** Absent if the event created no version, or if the previous version is no longer retained. */
   sides?: { before: Definition | undefined; after: Definition | undefined };
 }
 
 interface Page {
   entries: Entry[];
+  hasAllEvents: boolean;
   current?: VersionJson;
   /** The revision at which the next page starts, if there are older versions. */
   next?: string;
 }
 
-/** rolloutEntries returns the start of a rollout and, if it has ended, its end. The start has no revision, so only its time orders it. */
-function rolloutEntries(r: RolloutJson): Entry[] {
-  const started = { event: { at: r.createdAt, actor: r.by, verb: "rollout.start" }, summary: "Rollout started", rollout: r.id };
-  const { revision, actor } = r.endEvent ?? {};
-  const event = { at: r.endedAt, revision, actor, verb: r.phase === "rolled_back" ? "rollout.rollback" : undefined };
-  const summary = r.phase === "rolled_back" ? `Rolled back: ${withoutAdvice(r.summary)}` : `Rollout ${r.phase}`;
-  return r.endedAt ? [{ event, summary, rollout: r.id }, started] : [started];
+/** The number of audit events that one page reads. */
+const maxEvents = 1000;
+
+/** isListed omits the steps that a rollout takes by itself. Its own screen has them. */
+const isListed = (row: AuditRowJson) =>
+  !row.target?.startsWith("rollout/") || row.actor?.kind !== "system" || /^rollout\.(start|land|rollback|abort)$/.test(row.verb ?? "");
+
+/** eventEntry describes an event that created no version. */
+function eventEntry(event: AuditRowJson, rollouts: RolloutJson[]): Entry {
+  const { kind, key } = parseTarget(event.target);
+  const ended = rollouts.find((r) => r.id === key && r.phase === "rolled_back" && r.endEvent?.revision === event.revision);
+  const summary = ended ? `Rolled back: ${withoutAdvice(ended.summary)}` : describeEvent(event) + (reasonOf(event) && `: ${reasonOf(event)}`);
+  return { event, summary, release: kind === "rollout" || kind === "experiment" ? { kind, key } : undefined };
 }
 
-const timeOf = (at: string | undefined) => Date.parse(at ?? "");
-
-/** loadPage merges the versions up to a revision with the audit events that created no version, such as kills, and with rollouts. */
+/** loadPage merges the versions up to a revision with the audit events that created no version, such as kills and rollouts. */
 async function loadPage(ref: ObjectRef, size: number, upTo: string | undefined): Promise<Page> {
-  const filter = { environment: ref.env, target: `${ref.kind}/${ref.key}` };
-  const [versions, audit, listed] = await Promise.all([
+  const [isFlag, target] = [ref.kind === "flag", `${ref.kind}/${ref.key}`];
+  const [versions, listed] = await Promise.all([
     loadVersions(ref, size + 1, upTo),
-    api.read("AuditService/List", { newest: true, limit: 200, filter }),
-    ref.kind === "flag" ? api.read("RolloutService/List", { environment: ref.env, flag: ref.key }) : undefined,
+    isFlag ? api.read("RolloutService/List", { environment: ref.env, flag: ref.key }) : undefined,
   ]);
-  const rows = audit.rows ?? [];
+  const until = upTo && versions[0]?.at && new Date(Date.parse(versions[0].at) + 1).toISOString();
+  const filter = { environment: ref.env, target, includeReleases: true, since: versions[size]?.at, until };
+  const rows = await loadEvents(filter, maxEvents, { evidence: true });
   const definitions = versions.map((v) => decodeRecord(v.record));
   const entries = versions.slice(0, size).map((version, i): Entry => {
-    const row = rows.find((r) => r.revision === version.revision);
+    const row = rows.filter((r) => r.target === target && r.revision === version.revision).at(-1);
     const event = { ...row, revision: version.revision, at: version.at, actor: version.actor, origin: version.origin, verb: version.verb };
     if (i === versions.length - 1 && (!row || row.before)) {
       return { event, version, summary: version.verb === `${ref.kind}.put` ? "Oldest retained version" : describeVerb(version.verb) };
@@ -70,16 +76,14 @@ async function loadPage(ref: ObjectRef, size: number, upTo: string | undefined):
     return { event, version, sides, summary: summarizeDiff(ref.kind, sides.before, sides.after).join("; ") || describeVerb(version.verb) };
   });
   const [oldest, newest] = [Number(versions[size]?.revision ?? 0), Number(upTo ?? Infinity)];
-  const isVersion = (r: AuditRowJson) => !/^flag\.(un)?kill$/.test(r.verb ?? "") && versions.some((v) => v.revision === r.revision);
-  const others = rows.filter((r) => Number(r.revision) > oldest && Number(r.revision) <= newest && !isVersion(r));
-  const [from, until] = [versions[size] ? timeOf(versions[size].at) : 0, upTo ? timeOf(versions[0]?.at) : Infinity];
-  const rollouts = (listed?.rollouts ?? []).flatMap(rolloutEntries).filter((e) => timeOf(e.event.at) > from && timeOf(e.event.at) <= until);
+  const isVersion = (r: AuditRowJson) =>
+    r.target === target && !/^flag\.(un)?kill$/.test(r.verb ?? "") && versions.some((v) => v.revision === r.revision);
+  const others = rows.filter((r) => Number(r.revision) > oldest && Number(r.revision) <= newest && !isVersion(r) && isListed(r));
+  const [releases, own] = [others.filter((r) => r.target !== target), others.filter((r) => r.target === target)];
+  const describe = (event: AuditRowJson) => eventEntry(event, listed?.rollouts ?? []);
   return {
-    entries: [
-      ...rollouts,
-      ...entries,
-      ...others.map((event) => ({ event, summary: describeEvent(event) + (reasonOf(event) && `: ${reasonOf(event)}`) })),
-    ].sort((a, b) => timeOf(b.event.at) - timeOf(a.event.at) || Number(b.event.revision) - Number(a.event.revision)),
+    entries: [...releases.map(describe), ...entries, ...own.map(describe)].sort((a, b) => Number(b.event.revision) - Number(a.event.revision)),
+    hasAllEvents: rows.length < maxEvents,
     current: versions[0],
     next: versions[size]?.revision,
   };
@@ -110,8 +114,8 @@ function HistoryPage({ object, revision, upTo, current }: PageProps) {
   const newest = current ?? page.data?.current;
   return (
     <>
-      {page.data?.entries.map(({ event, summary, version, rollout, sides }, i) => (
-        <li key={`${event.revision} ${event.seq} ${rollout}`}>
+      {page.data?.entries.map(({ event, summary, version, release, sides }, i) => (
+        <li key={`${event.revision} ${event.seq}`}>
           <When at={event.at} />
           <Disclosure
             summary={<span class={event.verb === "flag.kill" || event.verb === "rollout.rollback" ? "killed" : undefined}>{summary}</span>}
@@ -119,10 +123,10 @@ function HistoryPage({ object, revision, upTo, current }: PageProps) {
               <>
                 <Attribution write={event} />
                 {version && describeReason(event)}
-                {rollout && (
+                {release && (
                   <>
                     {" "}
-                    · <a href={screen({ rollout })}>View rollout</a>
+                    · <a href={screen({ [release.kind]: release.key })}>View {release.kind}</a>
                   </>
                 )}
               </>
@@ -150,6 +154,9 @@ function HistoryPage({ object, revision, upTo, current }: PageProps) {
           />
         </li>
       ))}
+      {page.data?.hasAllEvents === false && (
+        <li class="plain muted">Earlier kills, schedules and rollouts of this period are only in the audit log.</li>
+      )}
       {(!page.data || page.error) && (
         <li class="plain">
           <LoadState of={page} what="the history" />

@@ -1,13 +1,9 @@
 package accesscmd
 
 import (
-	"bufio"
 	"cmp"
 	"context"
-	"encoding/json"
-	"errors"
 	"fmt"
-	"io"
 	"slices"
 	"strings"
 	"time"
@@ -18,7 +14,6 @@ import (
 	"github.com/hoistflags/hoist/cmd/hoist/internal/input"
 	"github.com/hoistflags/hoist/cmd/hoist/internal/output"
 	"github.com/hoistflags/hoist/cmd/hoist/internal/remote"
-	"github.com/hoistflags/hoist/fsm/model"
 	"github.com/hoistflags/hoist/internal/replay/itemnode"
 	hoistv1 "github.com/hoistflags/hoist/transport/api/hoist/v1"
 )
@@ -40,7 +35,7 @@ type auditOptions struct {
 func (o *auditOptions) addFlags(c *cobra.Command) {
 	f := c.Flags()
 	f.StringVarP(&o.filter.Environment, "env", "e", "", "only this environment; the default is all")
-	f.StringVar(&o.flag, "flag", "", "only this flag or config")
+	f.StringVar(&o.flag, "flag", "", "only this flag or config, with its rollouts and experiments")
 	f.StringVar(&o.filter.KeyPattern, "key", "", "only keys that match this pattern: * matches any characters, ? matches one")
 	f.StringVar(&o.filter.User, "user", "", "only changes by this user: ID, email or token owner")
 	f.StringVar(&o.filter.Verb, "verb", "", "only this verb, for example flag.kill")
@@ -61,6 +56,7 @@ func (o *auditOptions) build(a *command.App, cmd *cobra.Command) (*hoistv1.Audit
 	if o.flag != "" {
 		o.filter.Target = itemnode.Flag(o.flag)
 	}
+	o.filter.IncludeReleases = true
 	o.filter.OmitWorkloadSignIns = o.omitSignIns && !o.all && o.filter.GetVerb() == ""
 	since, sinceErr := a.ReadTimestamp(cmd, "since", input.PastTime)
 	until, untilErr := a.ReadTimestamp(cmd, "until", input.PastTime)
@@ -90,13 +86,14 @@ func auditListCommand(a *command.App) *cobra.Command {
 			}
 			ctx, cancel := context.WithTimeout(cmd.Context(), a.Timeout)
 			defer cancel()
-			response, err := n.Audit.List(ctx, &hoistv1.ListAuditRequest{Filter: filter, Newest: true, Before: before, Limit: limit})
+			response, err := n.Audit.List(ctx,
+				&hoistv1.ListAuditRequest{Filter: filter, Newest: true, Before: before, Limit: limit, Evidence: true})
 			if err != nil {
 				return err
 			}
 			noteLimitedAudit(ctx, a, n, filter)
 			if len(response.GetRows()) == 0 {
-				if err := cmp.Or(checkAuditVerb(a, filter.GetVerb()), checkAuditEnvironment(ctx, n, filter.GetEnvironment())); err != nil {
+				if err := checkAuditFilter(ctx, a, n, filter); err != nil {
 					return err
 				}
 			}
@@ -117,7 +114,7 @@ func auditListCommand(a *command.App) *cobra.Command {
 				defer a.Notef("for older events: --before %d", response.GetRows()[len(response.GetRows())-1].GetSeq())
 			}
 			if a.ShowsTable() && output.IsTerminal(a.Stdout) { // scripts rely on the columns in a pipe
-				v = withAuditChanges(ctx, a, n, v, response.GetRows())
+				v = withAuditChanges(a, v, response.GetRows())
 			}
 			return a.ShowList(v, "No audit events found.")
 		},
@@ -129,13 +126,13 @@ func auditListCommand(a *command.App) *cobra.Command {
 	return a.Printing(a.Remote(c), output.ListFormats...)
 }
 
-// auditReason returns the reason of an event. For the write of a change request it adds the author and the title, because the actor is
-// the user who applied the request.
+// auditReason returns the reason of an event. For the write of a change request or a rollout it adds the author and the approvers, because
+// the actor is the user who applied the request, or the cluster.
 func auditReason(event *hoistv1.AuditRow) string {
-	if event.GetOrigin() == nil {
+	if output.EventOrigin(event) == "" {
 		return event.GetReason()
 	}
-	return strings.TrimPrefix(event.GetReason()+"; by "+output.Attribution(event), "; ")
+	return strings.TrimPrefix(event.GetReason()+"; by "+output.EventAttribution(event), "; ")
 }
 
 // forEachAuditEvent calls each for every matching event after the given sequence number, oldest first. It returns the last sequence number
@@ -144,7 +141,7 @@ func forEachAuditEvent(
 	ctx context.Context, n *remote.Node, filter *hoistv1.AuditFilter, after uint64, handle func(*hoistv1.AuditRow) error,
 ) (uint64, error) {
 	for {
-		response, err := n.Audit.List(ctx, &hoistv1.ListAuditRequest{Filter: filter, After: after, Limit: 1000})
+		response, err := n.Audit.List(ctx, &hoistv1.ListAuditRequest{Filter: filter, After: after, Limit: 1000, Evidence: true})
 		if err != nil {
 			return after, err
 		}
@@ -213,68 +210,4 @@ func printAuditEvent(a *command.App, r *hoistv1.AuditRow) error {
 		output.Time(r.GetAt()), output.ActorDescription(r.GetActor()), r.GetVerb(),
 		r.GetTarget(), r.GetEnvironment(), r.GetReason()), " "))
 	return nil
-}
-
-// writeAuditEvent writes an event as one line of JSON, in the format that verify --file reads.
-func writeAuditEvent(w io.Writer, r *hoistv1.AuditRow) error {
-	actor := r.GetActor()
-	data, err := json.Marshal(model.Audit{
-		Seq:         r.GetSeq(),
-		Index:       r.GetRevision(),
-		At:          r.GetAt().AsTime().UnixMilli(),
-		RequestID:   r.GetRequestId(),
-		Actor:       remote.DecodeActor(actor),
-		Correlation: r.GetCorrelationId(),
-		Tenant:      r.GetTenant(),
-		Environment: r.GetEnvironment(),
-		Verb:        r.GetVerb(),
-		Target:      r.GetTarget(),
-		Before:      r.GetBefore(),
-		After:       r.GetAfter(),
-		Reason:      r.GetReason(),
-		Approvals:   r.GetApprovals(),
-		Hash:        r.GetHash(),
-	})
-	if err != nil {
-		return fmt.Errorf("encoding an audit event: %w", err)
-	}
-	_, err = w.Write(append(data, '\n'))
-	return err
-}
-
-// auditExportCommand runs until it reaches the end of the log, so it also exports events written while it runs.
-func auditExportCommand(a *command.App) *cobra.Command {
-	o := &auditOptions{}
-	var after uint64
-	c := &cobra.Command{
-		Use:         "export",
-		Annotations: command.Subject("ENV", "env"),
-		Short:       "Export audit events as JSON Lines, oldest first",
-		Args:        command.Takes(),
-		Long: `Export the audit events of one tenant as JSON Lines, oldest first. "hoist audit verify --file" needs the events of all tenants:
-export them with --tenant '*' and a token created with --everywhere.`,
-		Example: "  hoist audit export --tenant '*' > audit.jsonl\n  hoist audit export --since 30d --env production",
-		RunE: func(cmd *cobra.Command, _ []string) error {
-			filter, err := o.build(a, cmd)
-			if err != nil {
-				return err
-			}
-			n, err := a.Connect()
-			if err != nil {
-				return err
-			}
-			noteLimitedAudit(cmd.Context(), a, n, filter)
-			if !output.IsTerminal(a.Stdout) { // there the events themselves show progress
-				defer a.Progress("exporting the audit log")()
-			}
-			out := bufio.NewWriter(a.Stdout)
-			_, err = forEachAuditEvent(cmd.Context(), n, filter, after, func(r *hoistv1.AuditRow) error {
-				return writeAuditEvent(out, r)
-			})
-			return errors.Join(err, out.Flush())
-		},
-	}
-	o.addFlags(c)
-	c.Flags().Uint64Var(&after, "after", 0, "only events after this sequence number, to continue an earlier export")
-	return a.Remote(c)
 }

@@ -1,6 +1,7 @@
 package accesscmd
 
 import (
+	"cmp"
 	"context"
 	"regexp"
 	"slices"
@@ -19,6 +20,11 @@ import (
 // an empty result, because the log can have verbs of a newer release and events of deleted environments.
 
 var verbPattern = regexp.MustCompile(`^[a-z]+\.[a-z-]+$`)
+
+// checkAuditFilter rejects a filter with a mistyped verb or environment.
+func checkAuditFilter(ctx context.Context, a *command.App, n *remote.Node, filter *hoistv1.AuditFilter) error {
+	return cmp.Or(checkAuditVerb(a, filter.GetVerb()), checkAuditEnvironment(ctx, n, filter.GetEnvironment()))
+}
 
 // checkAuditVerb rejects a verb that no event can have. Only commands write the events of flags and segments. Other objects also have
 // events that the cluster writes by itself, so an unknown verb of theirs only gets a note.
@@ -66,6 +72,6 @@ func noteLimitedAudit(ctx context.Context, a *command.App, n *remote.Node, filte
 	}
 	self, err := n.Tokens.Self(ctx, &hoistv1.SelfRequest{})
 	if err == nil && slices.Contains(self.GetToken().GetEnvironments(), filter.GetEnvironment()) {
-		a.Notef("note: the token is limited to some environments, so it reads only the events of flags and segments")
+		a.Notef("note: the token is limited to some environments, so it reads only the events of flags, segments, rollouts and experiments")
 	}
 }

@@ -17,6 +17,8 @@ import (
 	"github.com/hoistflags/hoist/cmd/hoist/internal/output"
 	"github.com/hoistflags/hoist/cmd/hoist/internal/remote"
 	"github.com/hoistflags/hoist/fsm"
+	"github.com/hoistflags/hoist/fsm/model"
+	"github.com/hoistflags/hoist/internal/explain/recorddiff"
 	"github.com/hoistflags/hoist/internal/replay/itemnode"
 	hoistv1 "github.com/hoistflags/hoist/transport/api/hoist/v1"
 )
@@ -30,8 +32,8 @@ func flagHistoryCommand(a *command.App) *cobra.Command {
 	c := &cobra.Command{
 		Use:   "history KEY [FROM TO]",
 		Short: "List the versions of a flag, or compare two of them",
-		Long: `List the versions of a flag or config, newest first, with its kills and unkills between them. This also works for a deleted flag. A
-terminal shows one line for each; -o wide shows all changes and their effect. JSON and YAML list only the versions.
+		Long: `List the versions of a flag or config, newest first, with its kills, rollouts and experiments between them. This also works for a
+deleted flag. A terminal shows one line for each; -o wide shows all changes and their effect. JSON and YAML list only the versions.
 
 --diff compares the versions at the revisions FROM and TO, or the last two.`,
 		Example: "  hoist flag history new-checkout\n  hoist flag history new-checkout -o json --limit 100\n  hoist flag history new-checkout --diff 12 15",
@@ -63,7 +65,7 @@ func addHistoryFlags(c *cobra.Command, request *hoistv1.HistoryRequest) {
 	c.Flags().Uint64Var(&request.Before, "before", 0, "only versions before this revision")
 }
 
-// historyLine is a version, a kill or an unkill.
+// historyLine is a version, or an event that created none.
 type historyLine struct {
 	revision             uint64
 	at                   *timestamppb.Timestamp
@@ -92,7 +94,7 @@ func showHistory(
 		return err
 	}
 	if object == "flag" && len(lines) > 0 {
-		lines = append(lines, fetchKillLines(ctx, a, n, request, lines[len(lines)-1])...)
+		lines = withEventLines(ctx, a, n, request, lines)
 		slices.SortStableFunc(lines, func(a, b historyLine) int { return cmp.Compare(b.revision, a.revision) })
 	}
 	v := output.View{Header: []string{"REVISION", "AT", "ACTOR", "VERB", "CHANGES", "EFFECT"}, Wide: 1}
@@ -132,45 +134,62 @@ func versionLines(object string, versions []*hoistv1.Version, limit int) (lines 
 		if err != nil {
 			return nil, err
 		}
-		for i, change := range changes {
-			_, changes[i], _ = strings.Cut(change, ": ")
-		}
-		lines = append(lines, historyLine{v.GetRevision(), v.GetAt(), output.Attribution(v), v.GetVerb(), strings.Join(changes, "; "),
-			output.EffectLine(v.GetEffect()), v.GetOrigin().GetReason()})
+		lines = append(lines, historyLine{v.GetRevision(), v.GetAt(), output.Attribution(v), v.GetVerb(),
+			strings.Join(recorddiff.WithoutItem(changes), "; "), output.EffectLine(v.GetEffect()), v.GetOrigin().GetReason()})
 	}
 	return lines, nil
 }
 
-// fetchKillLines returns the kills and unkills since the oldest version that is shown. They create no version, so they come from the audit
-// log. It prints a note if some may be missing.
-func fetchKillLines(
-	ctx context.Context, a *command.App, n *remote.Node, request *hoistv1.HistoryRequest, oldest historyLine,
-) (lines []historyLine) {
+// withEventLines completes the versions of a flag from the audit log. It adds the events that create no version, since the oldest version
+// that is shown, and names the users behind each automatic write. It prints a note if events may be missing.
+func withEventLines(
+	ctx context.Context, a *command.App, n *remote.Node, request *hoistv1.HistoryRequest, versions []historyLine,
+) []historyLine {
 	const maxEvents = 1000
-	response, err := n.Audit.List(ctx, &hoistv1.ListAuditRequest{Newest: true, Limit: maxEvents,
-		Filter: &hoistv1.AuditFilter{Environment: n.Environment, Target: itemnode.Flag(request.GetKey()), Since: oldest.at}})
+	target, oldest := itemnode.Flag(request.GetKey()), versions[len(versions)-1]
+	response, err := n.Audit.List(ctx, &hoistv1.ListAuditRequest{Newest: true, Limit: maxEvents, Evidence: true,
+		Filter: &hoistv1.AuditFilter{Environment: n.Environment, Target: target, Since: oldest.at, IncludeReleases: true}})
 	if err != nil {
-		a.Notef("note: kills are not listed, because the audit log cannot be read: %s", failure.From(err).Message)
-		return nil
+		a.Notef("note: kills and rollouts are not listed, because the audit log cannot be read: %s", failure.From(err).Message)
+		return versions
 	}
 	events := response.GetRows()
 	if len(events) == maxEvents {
-		a.Notef("note: kills before revision %d are not listed; hoist audit list --flag %s shows them", events[0].GetRevision(),
-			request.GetKey())
+		a.Notef("note: kills and rollouts before revision %d are not listed; hoist audit list --flag %s shows them",
+			events[0].GetRevision(), request.GetKey())
 	}
-	actions := map[string]string{fsm.Kill{}.Verb(): "killed", fsm.Unkill{}.Verb(): "no longer killed"}
-	for _, e := range events {
-		text := actions[e.GetVerb()]
-		if text == "" || e.GetRevision() < oldest.revision || request.GetBefore() > 0 && e.GetRevision() >= request.GetBefore() {
+	var others []historyLine
+	for _, e := range slices.Backward(events) {
+		if e.GetRevision() < oldest.revision || request.GetBefore() > 0 && e.GetRevision() >= request.GetBefore() {
 			continue
 		}
-		if e.GetReason() != "" {
-			text += ": " + e.GetReason()
+		if text := describeEvent(e, target); text != "" {
+			others = append(others,
+				historyLine{revision: e.GetRevision(), at: e.GetAt(), actor: output.EventAttribution(e), verb: e.GetVerb(), changes: text})
 		}
-		lines = append(lines, historyLine{revision: e.GetRevision(), at: e.GetAt(), actor: output.Attribution(e), verb: e.GetVerb(),
-			changes: text})
+		at := slices.IndexFunc(versions, func(l historyLine) bool { return l.revision == e.GetRevision() })
+		if at >= 0 && e.GetTarget() == target && e.GetEvidence().GetCause() != "" {
+			versions[at].actor = output.EventAttribution(e)
+		}
 	}
-	return lines
+	return append(versions, others...)
+}
+
+// describeEvent returns the text of a kill, an unkill, or an event of a rollout or an experiment, and otherwise "". It omits a completion,
+// which has a version, and the cluster's own events that change no user's result.
+func describeEvent(e *hoistv1.AuditRow, flag string) string {
+	if e.GetTarget() == flag {
+		text := map[string]string{fsm.Kill{}.Verb(): "killed", fsm.Unkill{}.Verb(): "no longer killed"}[e.GetVerb()]
+		if text == "" || e.GetReason() == "" {
+			return text
+		}
+		return text + ": " + e.GetReason()
+	}
+	isAutomatic, changes := e.GetEvidence().GetCause() != "", e.GetEvidence().GetChanges()
+	if isAutomatic && (len(changes) == 0 || e.GetVerb() == "rollout."+string(model.RolloutActionComplete)) {
+		return ""
+	}
+	return output.EventSummary(e, len(changes)) + output.Parenthesized(e.GetReason())
 }
 
 // showHistoryRecords prints versions with their records as embedded JSON. protojson would print the records in base64.

@@ -35,6 +35,8 @@ const (
 const (
 	// AuditServiceListProcedure is the fully-qualified name of the AuditService's List RPC.
 	AuditServiceListProcedure = "/hoist.v1.AuditService/List"
+	// AuditServiceExportProcedure is the fully-qualified name of the AuditService's Export RPC.
+	AuditServiceExportProcedure = "/hoist.v1.AuditService/Export"
 	// AuditServiceVerifyProcedure is the fully-qualified name of the AuditService's Verify RPC.
 	AuditServiceVerifyProcedure = "/hoist.v1.AuditService/Verify"
 )
@@ -42,6 +44,9 @@ const (
 // AuditServiceClient is a client for the hoist.v1.AuditService service.
 type AuditServiceClient interface {
 	List(context.Context, *v1.ListAuditRequest) (*v1.ListAuditResponse, error)
+	// Export returns one part of a CSV file with a row for each audit event and its evidence, oldest
+	// first.
+	Export(context.Context, *v1.ExportAuditRequest) (*v1.ExportAuditResponse, error)
 	// Verify reads every audit event that this server stores and checks the hash chain.
 	Verify(context.Context, *v1.VerifyAuditRequest) (*v1.VerifyAuditResponse, error)
 }
@@ -63,6 +68,12 @@ func NewAuditServiceClient(httpClient connect.HTTPClient, baseURL string, opts .
 			connect.WithSchema(auditServiceMethods.ByName("List")),
 			connect.WithClientOptions(opts...),
 		),
+		export: connect.NewClient[v1.ExportAuditRequest, v1.ExportAuditResponse](
+			httpClient,
+			baseURL+AuditServiceExportProcedure,
+			connect.WithSchema(auditServiceMethods.ByName("Export")),
+			connect.WithClientOptions(opts...),
+		),
 		verify: connect.NewClient[v1.VerifyAuditRequest, v1.VerifyAuditResponse](
 			httpClient,
 			baseURL+AuditServiceVerifyProcedure,
@@ -75,12 +86,22 @@ func NewAuditServiceClient(httpClient connect.HTTPClient, baseURL string, opts .
 // auditServiceClient implements AuditServiceClient.
 type auditServiceClient struct {
 	list   *connect.Client[v1.ListAuditRequest, v1.ListAuditResponse]
+	export *connect.Client[v1.ExportAuditRequest, v1.ExportAuditResponse]
 	verify *connect.Client[v1.VerifyAuditRequest, v1.VerifyAuditResponse]
 }
 
 // List calls hoist.v1.AuditService.List.
 func (c *auditServiceClient) List(ctx context.Context, req *v1.ListAuditRequest) (*v1.ListAuditResponse, error) {
 	response, err := c.list.CallUnary(ctx, connect.NewRequest(req))
+	if response != nil {
+		return response.Msg, err
+	}
+	return nil, err
+}
+
+// Export calls hoist.v1.AuditService.Export.
+func (c *auditServiceClient) Export(ctx context.Context, req *v1.ExportAuditRequest) (*v1.ExportAuditResponse, error) {
+	response, err := c.export.CallUnary(ctx, connect.NewRequest(req))
 	if response != nil {
 		return response.Msg, err
 	}
@@ -99,6 +120,9 @@ func (c *auditServiceClient) Verify(ctx context.Context, req *v1.VerifyAuditRequ
 // AuditServiceHandler is an implementation of the hoist.v1.AuditService service.
 type AuditServiceHandler interface {
 	List(context.Context, *v1.ListAuditRequest) (*v1.ListAuditResponse, error)
+	// Export returns one part of a CSV file with a row for each audit event and its evidence, oldest
+	// first.
+	Export(context.Context, *v1.ExportAuditRequest) (*v1.ExportAuditResponse, error)
 	// Verify reads every audit event that this server stores and checks the hash chain.
 	Verify(context.Context, *v1.VerifyAuditRequest) (*v1.VerifyAuditResponse, error)
 }
@@ -116,6 +140,12 @@ func NewAuditServiceHandler(svc AuditServiceHandler, opts ...connect.HandlerOpti
 		connect.WithSchema(auditServiceMethods.ByName("List")),
 		connect.WithHandlerOptions(opts...),
 	)
+	auditServiceExportHandler := connect.NewUnaryHandlerSimple(
+		AuditServiceExportProcedure,
+		svc.Export,
+		connect.WithSchema(auditServiceMethods.ByName("Export")),
+		connect.WithHandlerOptions(opts...),
+	)
 	auditServiceVerifyHandler := connect.NewUnaryHandlerSimple(
 		AuditServiceVerifyProcedure,
 		svc.Verify,
@@ -126,6 +156,8 @@ func NewAuditServiceHandler(svc AuditServiceHandler, opts ...connect.HandlerOpti
 		switch r.URL.Path {
 		case AuditServiceListProcedure:
 			auditServiceListHandler.ServeHTTP(w, r)
+		case AuditServiceExportProcedure:
+			auditServiceExportHandler.ServeHTTP(w, r)
 		case AuditServiceVerifyProcedure:
 			auditServiceVerifyHandler.ServeHTTP(w, r)
 		default:
@@ -139,6 +171,10 @@ type UnimplementedAuditServiceHandler struct{}
 
 func (UnimplementedAuditServiceHandler) List(context.Context, *v1.ListAuditRequest) (*v1.ListAuditResponse, error) {
 	return nil, connect.NewError(connect.CodeUnimplemented, errors.New("hoist.v1.AuditService.List is not implemented"))
+}
+
+func (UnimplementedAuditServiceHandler) Export(context.Context, *v1.ExportAuditRequest) (*v1.ExportAuditResponse, error) {
+	return nil, connect.NewError(connect.CodeUnimplemented, errors.New("hoist.v1.AuditService.Export is not implemented"))
 }
 
 func (UnimplementedAuditServiceHandler) Verify(context.Context, *v1.VerifyAuditRequest) (*v1.VerifyAuditResponse, error) {

@@ -1,0 +1,175 @@
+package evidence
+
+import (
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/go-json-experiment/json"
+
+	"github.com/hoistflags/hoist/fsm"
+	"github.com/hoistflags/hoist/fsm/model"
+	"github.com/hoistflags/hoist/internal/replay/enddate"
+)
+
+// This file traces an automatic write back to the events with which users started it.
+
+// startVerbs are the verbs with which a user starts an object that then writes by itself.
+var startVerbs = map[model.ObjectKind][]string{
+	model.ObjectRollout:    {"rollout.start", "rollout.start.override", "rollout.retry", "rollout.retry.override"},
+	model.ObjectExperiment: {"experiment.start", "experiment.resume"},
+	model.ObjectGuard:      {"guard.start"},
+}
+
+// causeOf returns what made an automatic write, and the events that started it. cause is empty for the write of a user or a request.
+func (r *Reader) causeOf(event *model.Written) (cause string, starts []*model.Audit) {
+	e := &event.Audit
+	kind, _ := targetOf(e)
+	noun, _, _ := strings.Cut(e.Verb, ".")
+	isAutomatic := e.Actor.Kind == model.ActorSystem && r.findInWrite(e, isApplication) == nil
+	switch {
+	case e.Actor.Kind == model.ActorTrigger:
+		return "trigger/" + e.Actor.Token, []*model.Audit{r.findLatest(&model.Audit{Tenant: e.Tenant, Seq: e.Seq}, "token/"+e.Actor.Token, "token.create")}
+	case isItem(e) && noun == string(model.ObjectRollout) && e.Before != e.After && actionOf(e) == string(model.RolloutActionComplete),
+		isItem(e) && isAutomatic && startVerbs[model.ObjectKind(noun)] != nil:
+		owner := r.findInWrite(e, func(other *model.Audit) bool {
+			return strings.HasPrefix(other.Target, noun+"/") && (noun == string(model.ObjectGuard) || r.flagOf(other) == r.flagOf(e))
+		})
+		if owner == nil {
+			return noun, nil
+		}
+		return owner.Target, []*model.Audit{r.findLatest(e, owner.Target, startVerbs[model.ObjectKind(noun)]...)}
+	case !isAutomatic || kind == model.ObjectChange:
+		return "", nil
+	case startVerbs[kind] != nil:
+		return e.Target, []*model.Audit{r.findLatest(e, e.Target, startVerbs[kind]...)}
+	case noun == model.OwnerSchedule:
+		return r.scheduleOf(event)
+	case actionOf(e) == "expire":
+		return "end date", r.findEndDateWrites(event)
+	case e.Verb == "environment.budget-measured" || e.Verb == "environment.freeze":
+		return "error budget", []*model.Audit{r.findLatest(e, e.Target, fsm.PutBudget{}.Verb())}
+	}
+	return "", nil
+}
+
+// automaticOrigin combines the origins of the events that started an automatic write. An event is nil if the log does not have it.
+func (r *Reader) automaticOrigin(event *model.Audit, starts []*model.Audit) (o Origin) {
+	if len(starts) == 0 {
+		starts = []*model.Audit{nil}
+	}
+	for _, start := range starts {
+		one := Origin{Authors: []string{NotRecorded}, Approvers: []string{NotRecorded}}
+		if start != nil {
+			one = r.originOf(start)
+			one.Approvers = appendDistinct(one.Approvers, r.stepApprovers(start, event)...)
+			if kind, _ := targetOf(start); kind != model.ObjectGuard && start.Actor.Kind != model.ActorSystem { // their reasons are generated
+				one.Reason = joinDistinct(commentOf(start), one.Reason)
+			}
+		}
+		o = Origin{
+			Authors: appendDistinct(o.Authors, one.Authors...), Approvers: appendDistinct(o.Approvers, one.Approvers...),
+			ChangeID: joinDistinct(o.ChangeID, one.ChangeID), Title: joinDistinct(o.Title, one.Title), Reason: joinDistinct(o.Reason, one.Reason),
+		}
+	}
+	return o
+}
+
+// stepApprovers returns the users who approved a step of a rollout between its start and an event.
+func (r *Reader) stepApprovers(start, event *model.Audit) (names []string) {
+	if kind, _ := targetOf(start); kind != model.ObjectRollout {
+		return nil
+	}
+	filter := eventsOf(start, start.Target)
+	filter.Verb = "rollout." + string(model.RolloutActionApprove)
+	for w := range r.find(filter, event.Seq) {
+		if w.Seq < start.Seq {
+			break
+		}
+		names = appendDistinct(names, ActorName(w.Actor))
+	}
+	slices.Reverse(names)
+	return names
+}
+
+// scheduleOf returns the schedule that an event has advanced, and the event that created it.
+func (r *Reader) scheduleOf(event *model.Written) (cause string, starts []*model.Audit) {
+	owner := r.scheduleOwner(event)
+	if owner == "" {
+		return model.OwnerSchedule, nil
+	}
+	// The ID of a schedule holds the revision that created it. A schedule from a file has none, but its overrides are recorded.
+	number, _, _ := strings.Cut(strings.TrimPrefix(owner, model.OwnerSchedule+"/s"), "-")
+	revision, _ := strconv.ParseUint(number, 10, 64)
+	filter := eventsOf(&event.Audit, event.Target)
+	filter.Verb = fsm.PutSchedule{}.Verb()
+	for w := range r.find(filter, event.Seq) {
+		if w.Index == revision || revision == 0 && slices.Contains(changedOwners(r.overrideChangeOf(w)), owner) {
+			return owner, []*model.Audit{&w.Audit}
+		}
+	}
+	return owner, nil
+}
+
+// scheduleOwner returns the owner of the override that an event of a schedule concerns, or "" if that is not recorded.
+func (r *Reader) scheduleOwner(event *model.Written) string {
+	if rest, ok := strings.CutPrefix(event.RequestID, model.OwnerSchedule+"/"); ok {
+		id, _, _ := strings.Cut(rest, "/")
+		return model.OwnerSchedule + "/" + id
+	}
+	if owners := changedOwners(r.overrideChangeOf(event)); len(owners) == 1 {
+		return owners[0]
+	}
+	return ""
+}
+
+// overrideChangeOf decodes the overrides of an event. The result is empty if they were not recorded.
+func (r *Reader) overrideChangeOf(event *model.Written) (change model.OverrideChange) {
+	if event.Overrides != nil && r.err == nil {
+		r.err = json.Unmarshal(event.Overrides, &change)
+	}
+	return change
+}
+
+// changedOwners returns the owners of the overrides that were added, changed or removed.
+func changedOwners(change model.OverrideChange) (owners []string) {
+	count := map[string]int{}
+	all := slices.Concat(change.Before, change.After)
+	for _, x := range all {
+		count[string(model.MustEncode(x))]++
+	}
+	for _, x := range all {
+		if count[string(model.MustEncode(x))] == 1 {
+			owners = appendDistinct(owners, x.Owner)
+		}
+	}
+	return owners
+}
+
+// findEndDateWrites returns the events that set the end dates which an expiry has removed.
+func (r *Reader) findEndDateWrites(expiry *model.Written) (writes []*model.Audit) {
+	remaining := enddate.InRecord(r.recordOf(&expiry.Audit, expiry.After, expiry.Seq+1))
+	pending := enddate.InRecord(r.recordOf(&expiry.Audit, expiry.Before, expiry.Seq)).Filter(func(key string) bool { return remaining[key] == "" })
+	for w := range r.find(eventsOf(&expiry.Audit, expiry.Target), expiry.Seq) {
+		if len(pending) == 0 {
+			return writes
+		}
+		if w.Before == w.After {
+			continue
+		}
+		previous := r.recordOf(&w.Audit, w.Before, w.Seq)
+		if previous == nil && w.Before != "" {
+			break
+		}
+		earlier := enddate.InRecord(previous)
+		older := pending.Filter(func(key string) bool { return earlier[key] == pending[key] })
+		if len(older) < len(pending) {
+			writes = append(writes, &w.Audit)
+		}
+		pending = older
+	}
+	if len(pending) > 0 {
+		writes = append(writes, nil)
+	}
+	return writes
+}

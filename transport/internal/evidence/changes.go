@@ -1,0 +1,168 @@
+package evidence
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/hoistflags/hoist/evaluator"
+	"github.com/hoistflags/hoist/fsm"
+	"github.com/hoistflags/hoist/fsm/manifest"
+	"github.com/hoistflags/hoist/fsm/model"
+	"github.com/hoistflags/hoist/internal/explain/recorddiff"
+	"github.com/hoistflags/hoist/internal/replay/itemnode"
+	"github.com/hoistflags/hoist/internal/replay/message"
+)
+
+// maxComparedBytes is the size of the largest definition that is decoded, which takes about ten times as much memory.
+const maxComparedBytes = 1 << 20
+
+// maxListedKeys is the number of a segment's added or removed keys that are named.
+const maxListedKeys = 10
+
+// settingVerbs are the verbs whose events always list changed settings, since state version 12.
+var settingVerbs = []string{
+	"environment.policy", "environment.budget", "environment.order", "flag.freeze", "flag.unfreeze", "metric.put",
+	"notification.create", "notification.update", "notification.delete", "route.put", "route.delete", "template.put", "template.delete",
+	"token.bootstrap", "token.create", "token.revoke", "workload.configure",
+}
+
+// changesOf returns what an event changed. The result is empty if its verb is the whole answer.
+func (r *Reader) changesOf(event *model.Written) []string {
+	settings, _ := splitReason(&event.Audit)
+	switch {
+	case settings != "":
+		return []string{settings}
+	case slices.Contains(settingVerbs, event.Verb):
+		return []string{NotRecorded}
+	case isItem(&event.Audit) && event.Before != event.After:
+		return r.definitionChanges(event)
+	case event.MayChangeOverrides():
+		return r.overrideChanges(event)
+	}
+	return nil
+}
+
+func (r *Reader) definitionChanges(event *model.Written) []string {
+	if event.After == "" {
+		return []string{"deleted"}
+	}
+	if edit, ok := fsm.MembershipEdit(event.Record); ok {
+		return appendDistinct(nil, describeKeys("added", edit.Add), describeKeys("removed", edit.Remove))
+	}
+	if len(event.Record) > maxComparedBytes {
+		return []string{fmt.Sprintf("written as a whole (%d KiB), which is too large to compare", len(event.Record)>>10)}
+	}
+	before, after := r.recordOf(&event.Audit, event.Before, event.Seq), event.Record
+	switch {
+	case after == nil || before == nil && event.Before != "":
+		return []string{NotRecorded}
+	case len(before) > maxComparedBytes:
+		return []string{fmt.Sprintf("replaced a definition of %d KiB, which is too large to compare", len(before)>>10)}
+	}
+	r.cacheRecord(event.After, after)
+	kind, _ := targetOf(&event.Audit)
+	lines, err := recorddiff.Describe(kind, before, after)
+	r.err = cmp.Or(r.err, err)
+	lines = recorddiff.WithoutItem(lines)
+	if before == nil && kind == model.ObjectFlag && err == nil { // the summary of a new flag omits a default without a split
+		if serve := (&fsm.FlagRecord{Record: after}).Flag().Default; serve != nil && serve.Variant != "" {
+			lines = append(lines, "default: serves "+serve.Variant)
+		}
+	}
+	return lines
+}
+
+func describeKeys(action string, keys []string) string {
+	if len(keys) == 0 {
+		return ""
+	}
+	text := action + " " + message.Counted(len(keys), "key") + ": " + strings.Join(keys[:min(len(keys), maxListedKeys)], ", ")
+	if len(keys) > maxListedKeys {
+		text += ", …"
+	}
+	return text
+}
+
+// overrideChanges describes how a kill, a schedule, a rollout or an experiment changed what a flag serves.
+func (r *Reader) overrideChanges(event *model.Written) []string {
+	if event.Overrides == nil {
+		return []string{NotRecorded}
+	}
+	change := r.overrideChangeOf(event)
+	if was, is := model.Killed(change.Before), model.Killed(change.After); was != is {
+		return []string{fmt.Sprintf("killed %t → %t", was, is)}
+	}
+	if change.Flag == "" {
+		return nil
+	}
+	record := r.flagAfterWrite(&event.Audit, itemnode.Flag(change.Flag))
+	if record == nil {
+		return []string{NotRecorded}
+	}
+	flag, err := evaluator.DecodeFlag(record)
+	if r.err = cmp.Or(r.err, err); err != nil {
+		return nil
+	}
+	served := func(overrides []model.Override) fsm.Content {
+		return fsm.Content{Flags: []*evaluator.Flag{model.Effective(flag, overrides)}}
+	}
+	// What remains of a difference that no user can notice, such as a label, is the line "changed".
+	lines := recorddiff.WithoutItem(manifest.Describe(served(change.Before), served(change.After), false))
+	return slices.DeleteFunc(lines, func(line string) bool { return line == "changed" })
+}
+
+// flagAfterWrite returns the definition that a flag had after the write of an event, or nil if it is not recorded.
+func (r *Reader) flagAfterWrite(event *model.Audit, target string) []byte {
+	if own := r.findInWrite(event, func(e *model.Audit) bool { return e.Target == target }); own != nil {
+		return r.recordOf(own, own.After, own.Seq+1)
+	}
+	for w := range r.find(eventsOf(event, target), event.Seq) {
+		return r.recordOf(&w.Audit, w.After, w.Seq+1)
+	}
+	return r.retainedRecord(event, target, event.Index)
+}
+
+// recordOf returns the whole definition with a digest that the item of an event had before a sequence number, or nil if it is not
+// recorded.
+func (r *Reader) recordOf(event *model.Audit, digest string, before uint64) []byte {
+	if record := r.records[digest]; record != nil || digest == "" {
+		return record
+	}
+	filter := eventsOf(event, event.Target)
+	for w := range r.find(filter, before) {
+		if w.Before == w.After {
+			continue
+		}
+		if w.After != digest || w.Record == nil {
+			break
+		}
+		record, err := fsm.WholeRecord(*w, func(rows int) ([]model.Written, error) { return r.log.Find(filter, w.Seq, rows) })
+		r.err = cmp.Or(r.err, err)
+		r.cacheRecord(digest, record)
+		return record
+	}
+	for _, revision := range []uint64{event.Index - 1, event.Index} {
+		if record := r.retainedRecord(event, event.Target, revision); record != nil && model.RecordHash(record) == digest {
+			return record
+		}
+	}
+	return nil
+}
+
+// retainedRecord returns the definition that an item had at a revision if the state still has it, although its event has expired.
+func (r *Reader) retainedRecord(event *model.Audit, target string, revision uint64) []byte {
+	if env, ok := r.state.Environment(event.Tenant, event.Environment); ok {
+		kind, key := targetOf(&model.Audit{Target: target})
+		if version, _, _ := env.At(kind, key, revision); version != nil {
+			return version.Record
+		}
+	}
+	return nil
+}
+
+func (r *Reader) cacheRecord(digest string, record []byte) {
+	r.reserve(len(record))
+	r.records[digest] = record
+}

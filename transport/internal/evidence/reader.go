@@ -1,0 +1,152 @@
+package evidence
+
+import (
+	"iter"
+	"sort"
+
+	"github.com/hoistflags/hoist/fsm"
+	"github.com/hoistflags/hoist/fsm/model"
+	"github.com/hoistflags/hoist/transport/internal/history"
+)
+
+// Reader finds the events that belong to an audit event. It serves one query, and is not safe for concurrent use.
+//
+// The first error of the archive is kept, and ends all reading. The exported methods return it.
+type Reader struct {
+	state *fsm.State
+	log   *history.Log
+	err   error
+
+	events      map[uint64]*model.Written // by sequence number
+	records     map[string][]byte         // whole definitions, by digest
+	cachedBytes int                       // of events and records
+	write       []*model.Audit            // the last result of writeOf
+	requests    map[string]*request       // by target
+	flags       map[scopedTarget]string   // the flags of rollouts and experiments
+}
+
+type scopedTarget struct{ tenant, environment, target string }
+
+func scopedTargetOf(event *model.Audit) scopedTarget {
+	return scopedTarget{event.Tenant, event.Environment, event.Target}
+}
+
+const (
+	maxCachedBytes = 8 << 20
+	eventOverhead  = 512 // approximate size of an event without its attachments
+	readAhead      = 32
+	// maxWriteEvents limits the events of one write that are examined. Those of its request, rollouts and guards precede those of its items.
+	maxWriteEvents = 4096
+)
+
+// NewReader returns a reader of the events up to the head of a state. archive may be nil.
+func NewReader(state *fsm.State, archive history.Archive) (*Reader, error) {
+	log, err := history.OpenLog(state, archive)
+	return &Reader{
+		state: state, log: log, events: map[uint64]*model.Written{}, records: map[string][]byte{},
+		requests: map[string]*request{}, flags: map[scopedTarget]string{},
+	}, err
+}
+
+// reserve empties the caches if they have no capacity for more bytes.
+func (r *Reader) reserve(bytes int) {
+	if r.cachedBytes += bytes; r.cachedBytes > maxCachedBytes {
+		clear(r.events)
+		clear(r.records)
+		r.cachedBytes = bytes
+	}
+}
+
+// eventAt returns the event with a sequence number, or nil if the log does not have it.
+func (r *Reader) eventAt(seq uint64) *model.Written {
+	if head, _ := r.state.AuditHead(); r.events[seq] != nil || seq == 0 || seq > head || r.err != nil {
+		return r.events[seq]
+	}
+	var events []model.Written
+	events, r.err = r.log.Read(seq-1, readAhead)
+	bytes := 0
+	for i := range events {
+		bytes += eventOverhead + len(events[i].Record) + len(events[i].Overrides)
+	}
+	r.reserve(bytes)
+	for i := range events {
+		r.events[events[i].Seq] = &events[i]
+	}
+	return r.events[seq]
+}
+
+// writeOf returns the first events of the write that an event belongs to, in the event's environment.
+func (r *Reader) writeOf(event *model.Audit) []*model.Audit {
+	isInScope := func(w *model.Audit) bool { return w.Tenant == event.Tenant && w.Environment == event.Environment }
+	if len(r.write) > 0 && r.write[0].Index == event.Index && isInScope(r.write[0]) {
+		return r.write
+	}
+	isInWrite := func(seq uint64) bool {
+		w := r.eventAt(seq)
+		return w != nil && w.Index == event.Index
+	}
+	distance := uint64(1)
+	for distance < event.Seq && isInWrite(event.Seq-distance) {
+		distance *= 2
+	}
+	outside := event.Seq - min(distance, event.Seq)
+	first := outside + uint64(sort.Search(int(event.Seq-outside), func(i int) bool { return isInWrite(outside + uint64(i)) }))
+	r.write = nil
+	for seq := first; seq < first+maxWriteEvents && isInWrite(seq); seq++ {
+		if w := r.eventAt(seq).Audit; isInScope(&w) {
+			r.write = append(r.write, &w)
+		}
+	}
+	return r.write
+}
+
+// findInWrite returns the first event of the same write that is accepted, or nil.
+func (r *Reader) findInWrite(event *model.Audit, accept func(*model.Audit) bool) *model.Audit {
+	for _, w := range r.writeOf(event) {
+		if accept(w) {
+			return w
+		}
+	}
+	return nil
+}
+
+// find yields the matching events that precede the event before, newest first. A before of 0 starts at the newest event.
+func (r *Reader) find(filter model.AuditFilter, before uint64) iter.Seq[*model.Written] {
+	maxPage := 256
+	if kind, _ := targetOf(&model.Audit{Target: filter.Target}); kind == model.ObjectSegment && !filter.Bare {
+		maxPage = 1 // one version can be many megabytes
+	}
+	return func(yield func(*model.Written) bool) {
+		for size, before := 1, before; r.err == nil; size = min(4*size, maxPage) {
+			var page []model.Written
+			page, r.err = r.log.Find(filter, before, size)
+			for i := range page {
+				if before = page[i].Seq; !yield(&page[i]) {
+					return
+				}
+			}
+			if len(page) < size {
+				return
+			}
+		}
+	}
+}
+
+// eventsOf returns the filter for the events of a target in the environment of an event.
+func eventsOf(event *model.Audit, target string) model.AuditFilter {
+	return model.AuditFilter{Tenant: event.Tenant, Environment: event.Environment, Target: target}
+}
+
+// findLatest returns the newest event of a target that precedes an event and has one of the verbs, or nil.
+func (r *Reader) findLatest(event *model.Audit, target string, verbs ...string) (latest *model.Audit) {
+	filter := eventsOf(event, target)
+	for _, filter.Verb = range verbs {
+		for w := range r.find(filter, event.Seq) {
+			if latest == nil || w.Seq > latest.Seq {
+				latest = &w.Audit
+			}
+			break
+		}
+	}
+	return latest
+}

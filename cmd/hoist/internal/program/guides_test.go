@@ -28,7 +28,8 @@ func TestManual_GuideExamplesRunAsPrinted_Long(t *testing.T) {
 	}
 	for page, text := range readManualPages(t) {
 		steps := doctest.Parse(text)
-		runnable := strings.HasPrefix(page, "docs/guides/") && page != "docs/guides/api.md" // see conformance/walkthrough_test.go
+		isGuide := strings.HasPrefix(page, "docs/guides/") && page != "docs/guides/api.md" // see conformance/walkthrough_test.go
+		runnable := isGuide || page == "docs/reference/rollout-plans.md"
 		if !runnable || !slices.ContainsFunc(steps, func(s doctest.Step) bool { return s.Printed }) {
 			continue
 		}

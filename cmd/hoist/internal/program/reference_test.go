@@ -37,8 +37,8 @@ func TestManual_GeneratedReferenceIsCurrent(t *testing.T) {
 		parts["settings.md "+name] = optionTable(visibleOptions(c), false)
 	}
 	described := map[string]bool{} // templates in flag files use the types of plans
-	parts["fields.md plan"] = fieldReference(t, "plan", "Plan", described)
-	parts["fields.md flags"] = fieldReference(t, "flags", "FlagFile", described)
+	parts["fields.md plan"] = typeSections(fileTypes(t, "plan"), []string{"Plan"}, "", described, nil)
+	parts["fields.md flags"] = typeSections(fileTypes(t, "flags"), []string{"FlagFile"}, "", described, nil)
 	for place, part := range parts {
 		page, name, _ := strings.Cut("docs/reference/"+place, " ")
 		before, rest, _ := strings.Cut(readManualPages(t)[page], "<!-- begin "+name+" -->\n")
@@ -255,68 +255,112 @@ func isCommonField(types map[string]*jsonSchema, field string, value *jsonSchema
 	return source != nil && source.Properties[field].Description == value.Description
 }
 
-// typeSections describes the roots and every type that they refer to, except those already described.
-func typeSections(types map[string]*jsonSchema, roots []string, suffix string, described map[string]bool) (text string) {
+// typeSections describes the roots and every type that they refer to, except those already described. A type that has an entry in
+// external is linked to that address instead.
+func typeSections(
+	types map[string]*jsonSchema, roots []string, suffix string, described map[string]bool, external map[string]string,
+) (text string) {
 	queue := slices.Clone(roots)
 	link := func(name string) string {
 		queue = append(queue, name)
-		return typeLink(name, suffix)
+		return cmp.Or(external[name], typeLink(name, suffix))
 	}
 	for ; len(queue) > 0; queue = queue[1:] {
-		name := queue[0]
-		if described[name] {
-			continue
-		}
-		described[name] = true
-		s := types[name]
-		text += "\n### " + name + suffix + "\n"
-		if s.Description != "" {
-			text += "\n" + s.Description + "\n"
-		}
-		if len(s.Properties) == 0 {
-			text += "\nType: " + s.typeName(link) + ".\n"
-		}
-		for _, object := range slices.Concat([]*jsonSchema{s}, s.AnyOf, s.OneOf) {
-			var rows string
-			var common, repeated []string
-			for _, field := range slices.Sorted(maps.Keys(object.Properties)) {
-				label, value := "`"+field+"`", object.Properties[field]
-				if slices.Contains(object.Required, field) {
-					label += " (required)"
-				}
-				if isCommonField(types, field, value) && name != commonFields[field] {
-					common = append(common, label)
-					continue
-				}
-				if base := types[baseTypes[name]]; base != nil && reflect.DeepEqual(base.Properties[field], value) {
-					repeated = append(repeated, label)
-					continue
-				}
-				rows += tableRow(label, value.typeName(link), value.Description)
-			}
-			if rows != "" {
-				text += "\n" + tableHeader("field", "type", "meaning") + rows
-			}
-			if len(repeated) > 0 {
-				text += "\nFields as in " + link(baseTypes[name]) + ": " + strings.Join(repeated, ", ") + ".\n"
-			}
-			if len(common) > 0 {
-				text += "\n[Common fields](#common-fields): " + strings.Join(common, ", ") + ".\n"
-			}
+		if name := queue[0]; !described[name] && external[name] == "" {
+			described[name] = true
+			text += "\n### " + name + suffix + "\n" + describeType(types, name, link)
 		}
 	}
 	return text
+}
+
+// describeType returns the body of a type's section, and calls link for each type that it refers to.
+func describeType(types map[string]*jsonSchema, name string, link func(name string) string) (text string) {
+	s := types[name]
+	if s.Description != "" {
+		text += "\n" + s.Description + "\n"
+	}
+	if len(s.Properties) == 0 {
+		text += "\nType: " + s.typeName(link) + ".\n"
+	}
+	for _, object := range slices.Concat([]*jsonSchema{s}, s.AnyOf, s.OneOf) {
+		var rows string
+		var common, repeated []string
+		for _, field := range slices.Sorted(maps.Keys(object.Properties)) {
+			label, value := "`"+field+"`", object.Properties[field]
+			if slices.Contains(object.Required, field) {
+				label += " (required)"
+			}
+			if isCommonField(types, field, value) && name != commonFields[field] {
+				common = append(common, label)
+				continue
+			}
+			if base := types[baseTypes[name]]; base != nil && reflect.DeepEqual(base.Properties[field], value) {
+				repeated = append(repeated, label)
+				continue
+			}
+			rows += tableRow(label, value.typeName(link), value.Description)
+		}
+		if rows != "" {
+			text += "\n" + tableHeader("field", "type", "meaning") + rows
+		}
+		if len(repeated) > 0 {
+			text += "\nFields as in " + link(baseTypes[name]) + ": " + strings.Join(repeated, ", ") + ".\n"
+		}
+		if len(common) > 0 {
+			text += "\n[Common fields](#common-fields): " + strings.Join(common, ", ") + ".\n"
+		}
+	}
+	return text
+}
+
+// linksToFileTypes returns a link to fields.md for each type of the API that this page describes in the same words. The API prefixes the
+// names of some types of plans with "Plan".
+func linksToFileTypes(t *testing.T, api map[string]*jsonSchema) map[string]string {
+	t.Helper()
+	files := fileTypes(t, "flags")
+	maps.Copy(files, fileTypes(t, "plan"))
+	links := map[string]string{}
+	for name := range api {
+		for _, fileName := range []string{name, strings.TrimPrefix(name, "Plan")} {
+			if files[fileName] != nil && isSameType(api, files, name, fileName, map[[2]string]bool{}) {
+				links[name] = strings.Replace(typeLink(fileName, ""), "(#", "(../fields.md#", 1)
+			}
+		}
+	}
+	return links
+}
+
+// isSameType reports whether two types, and all types that they refer to, have the same description. visited holds the pairs that
+// have been reached, because a type can refer to itself.
+func isSameType(a, b map[string]*jsonSchema, nameA, nameB string, visited map[[2]string]bool) bool {
+	pair := [2]string{nameA, nameB}
+	if visited[pair] {
+		return true
+	}
+	visited[pair] = true
+	describe := func(types map[string]*jsonSchema, name string) (text string, references []string) {
+		text = describeType(types, name, func(reference string) string {
+			references = append(references, reference)
+			return "TYPE"
+		})
+		return text, references
+	}
+	textA, referencesA := describe(a, nameA)
+	textB, referencesB := describe(b, nameB)
+	return textA == textB && slices.EqualFunc(referencesA, referencesB, func(x, y string) bool { return isSameType(a, b, x, y, visited) })
 }
 
 func typeLink(name, suffix string) string {
 	return "[" + name + "](#" + headingAnchors("# " + name + suffix)[0] + ")"
 }
 
-func fieldReference(t *testing.T, format, root string, described map[string]bool) string {
+// fileTypes returns the types of a file format's JSON Schema by name.
+func fileTypes(t *testing.T, format string) map[string]*jsonSchema {
 	t.Helper()
 	var document jsonSchema
 	require.NoError(t, json.Unmarshal([]byte(mustRun(t, "schema", format)), &document))
-	return typeSections(document.Definitions, []string{root}, "", described)
+	return document.Definitions
 }
 
 type apiParameter struct {
@@ -367,13 +411,14 @@ func apiReference(t *testing.T) splitReference {
 
 	const suffix = " object"                                      // keeps the anchors of types apart from those of sections
 	types, sections := map[string][]string{}, map[string]string{} // by tag
+	external := linksToFileTypes(t, document.Components.Schemas)
 	for _, path := range slices.Sorted(maps.Keys(document.Paths)) {
 		for _, method := range []string{"get", "post", "put", "patch", "delete"} {
 			if op, ok := document.Paths[path][method]; ok {
 				tag := op.Tags[0]
 				link := func(name string) string {
 					types[tag] = append(types[tag], name)
-					return typeLink(name, suffix)
+					return cmp.Or(external[name], typeLink(name, suffix))
 				}
 				sections[tag] += "\n### `" + strings.ToUpper(method) + " " + path + "`\n\n"
 				sections[tag] += op.describe(document.Components.Parameters, link)
@@ -381,7 +426,7 @@ func apiReference(t *testing.T) splitReference {
 		}
 	}
 	described := map[string]bool{}
-	errorTypes := typeSections(document.Components.Schemas, []string{"Problem"}, suffix, described)
+	errorTypes := typeSections(document.Components.Schemas, []string{"Problem"}, suffix, described, nil)
 	index, pages := "## Resources\n\n"+tableHeader("page", "resources"), map[string]string{}
 	for _, group := range apiGroups {
 		text := "# REST API: " + group.title + "\n"
@@ -393,7 +438,7 @@ func apiReference(t *testing.T) splitReference {
 			delete(sections, tag)
 		}
 		slices.Sort(roots)
-		pages[group.page] = text + "\n## Types\n" + typeSections(document.Components.Schemas, roots, suffix, described)
+		pages[group.page] = text + "\n## Types\n" + typeSections(document.Components.Schemas, roots, suffix, described, external)
 		index += tableRow("["+group.title+"](api/"+group.page+")", strings.Join(links, ", "))
 	}
 	require.Empty(t, slices.Sorted(maps.Keys(sections)), "add these tags to apiGroups")

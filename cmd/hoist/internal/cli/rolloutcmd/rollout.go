@@ -39,6 +39,7 @@ func rolloutStatusCommand(a *command.App) *cobra.Command {
 	var w waitOptions
 	c := &cobra.Command{
 		Use: "status ID", Short: "Show the status of a rollout; with --wait, wait until it ends",
+		Long:    "Show the steps of a rollout and the metrics of its current attempt. -o wide adds the metrics of earlier attempts.",
 		Example: "  hoist rollout status checkout-42\n  hoist rollout status checkout-42 --wait --timeout 1h",
 		Args:    command.Takes("ID"),
 		RunE: func(cmd *cobra.Command, args []string) error {
@@ -61,7 +62,7 @@ func rolloutStatusCommand(a *command.App) *cobra.Command {
 				a.ShowPage(func(p *output.Page) { addRollout(p, r, a.Target.Options, time.Now()) })
 				return nil
 			}
-			for _, line := range rolloutStatusLines(r, time.Now()) {
+			for _, line := range rolloutStatusLines(r, time.Now(), a.Output == "wide") {
 				a.Print("%s\n", line)
 			}
 			return nil

@@ -167,11 +167,12 @@ func stepProgress(r *hoistv1.Rollout, s *hoistv1.RolloutStep, now time.Time) str
 	return output.ProgressBar(1)
 }
 
-// currentMetrics returns the metrics of the newest run of each kind. Unlike Rollout.metrics, they have their recent measurements.
+// currentMetrics returns the metrics of the current attempt's newest run of each kind. Unlike Rollout.metrics, they have their recent
+// measurements.
 func currentMetrics(r *hoistv1.Rollout) (metrics []*hoistv1.RolloutMetric) {
 	seen := map[string]bool{}
 	for _, run := range slices.Backward(r.GetRuns()) {
-		if !seen[run.GetKind()] {
+		if !seen[run.GetKind()] && !isFromEarlierAttempt(r, run) {
 			seen[run.GetKind()], metrics = true, append(metrics, run.GetMetrics()...)
 		}
 	}

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -19,12 +20,13 @@ import (
 )
 
 // rolloutStatusLines formats a rollout: its steps, the current step, the remaining hold time, and each metric's latest values.
+// It omits the metrics of earlier attempts, unless wide is set.
 //
 //	checkout-42  flag new-checkout, default: off → on  attempt 1  holding at 10%
 //	  ✓  0  setWeight 10%               10%
 //	  ▶  1  hold 10m0s                  10%  4m12s left
 //	     2  setWeight 50%               50%
-func rolloutStatusLines(r *hoistv1.Rollout, now time.Time) []string {
+func rolloutStatusLines(r *hoistv1.Rollout, now time.Time, wide bool) []string {
 	lines := []string{fmt.Sprintf("%s  flag %s, %s: %s → %s  attempt %d  %s at %s", r.GetId(), r.GetFlag(), r.GetSeat(), r.GetStable(),
 		candidateText(r), r.GetAttempt(), phaseText(r), sentence.PercentCell(servedWeight(r)))}
 	if r.GetTemplate() != "" {
@@ -79,12 +81,26 @@ func rolloutStatusLines(r *hoistv1.Rollout, now time.Time) []string {
 		}
 	}
 	for _, run := range r.GetRuns() {
-		lines = append(lines, fmt.Sprintf("  %s run %d: %s", run.GetKind(), run.GetId(), run.GetPhase()))
+		title := fmt.Sprintf("  %s run %d: %s", run.GetKind(), run.GetId(), run.GetPhase())
+		if isFromEarlierAttempt(r, run) {
+			if !wide {
+				continue
+			}
+			title += " (earlier attempt)"
+		}
+		lines = append(lines, title)
 		for _, m := range run.GetMetrics() {
 			lines = append(lines, metricLines("    ", m)...)
 		}
 	}
 	return withoutRepeatedDetails(r, lines)
+}
+
+// isFromEarlierAttempt reports whether a run began before the last retry. It returns false if the rollout no longer has that event.
+func isFromEarlierAttempt(r *hoistv1.Rollout, run *hoistv1.RolloutRun) bool {
+	return slices.ContainsFunc(r.GetEvents(), func(e *hoistv1.RolloutEvent) bool {
+		return e.GetMove() == string(model.RolloutActionRetry) && run.GetStarted().AsTime().Before(e.GetAt().AsTime())
+	})
 }
 
 // withoutRepeatedDetails removes the explanation of a metric without data from the summary and the waits, because the metric shows it.

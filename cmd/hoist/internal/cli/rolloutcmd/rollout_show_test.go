@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/stretchr/testify/require"
+	"google.golang.org/protobuf/types/known/timestamppb"
 
 	hoistv1 "github.com/hoistflags/hoist/transport/api/hoist/v1"
 )
@@ -33,7 +34,7 @@ func TestRolloutStatusLines_ExplainMissingDataOnce(t *testing.T) {
 			{Name: "errors", Measurements: []*hoistv1.RolloutMeasurement{{Verdict: "NoData", Detail: detail}}},
 		}}},
 	}
-	status := strings.Join(rolloutStatusLines(r, time.Time{}), "\n")
+	status := strings.Join(rolloutStatusLines(r, time.Time{}, false), "\n")
 	require.Equal(t, 1, strings.Count(status, detail), status)
 	require.Contains(t, status, ": no data for errors\n")
 }
@@ -51,7 +52,24 @@ func TestMetricLines_ShowOnlyDecidingBurnRate(t *testing.T) {
 func TestRolloutStatusLines_StateCauseOnce(t *testing.T) {
 	const cause = "21 % of requests with on failed"
 	for _, summary := range []string{"", "It was rolled back.", cause + "."} {
-		status := strings.Join(rolloutStatusLines(&hoistv1.Rollout{Summary: summary, Cause: cause}, time.Time{}), "\n")
+		status := strings.Join(rolloutStatusLines(&hoistv1.Rollout{Summary: summary, Cause: cause}, time.Time{}, false), "\n")
 		require.Equal(t, 1, strings.Count(status, cause), status)
 	}
+}
+
+func TestRolloutStatusLines_ShowEarlierAttemptsOnlyIfWide(t *testing.T) {
+	start, retry := &timestamppb.Timestamp{Seconds: 1}, &timestamppb.Timestamp{Seconds: 2}
+	r := &hoistv1.Rollout{
+		Attempt: 2,
+		Events:  []*hoistv1.RolloutEvent{{At: start}, {Move: "retry", At: retry}},
+		Runs: []*hoistv1.RolloutRun{
+			{Id: 1, Kind: "inline", Phase: "Failed", Started: start, Metrics: []*hoistv1.RolloutMetric{{Name: "smoke"}}},
+			{Id: 2, Kind: "background", Phase: "Running", Started: retry, Metrics: []*hoistv1.RolloutMetric{{Name: "errors"}}},
+		},
+	}
+	status := strings.Join(rolloutStatusLines(r, time.Time{}, false), "\n")
+	require.Contains(t, status, "background run 2: Running")
+	require.NotContains(t, status, "Failed")
+	require.Contains(t, rolloutStatusLines(r, time.Time{}, true), "  inline run 1: Failed (earlier attempt)")
+	require.Equal(t, r.GetRuns()[1].GetMetrics(), currentMetrics(r))
 }

@@ -232,7 +232,7 @@ func watchRollout(ctx context.Context, a *command.App, n *remote.Node, id string
 	return a.FollowRollout(ctx, n, id, false, func(r *hoistv1.Rollout) bool {
 		if live {
 			fmt.Fprint(a.Stdout, output.ClearScreen)
-			for _, line := range rolloutStatusLines(r, time.Now()) {
+			for _, line := range rolloutStatusLines(r, time.Now(), false) {
 				a.Print("%s\n", line)
 			}
 			return true

@@ -379,7 +379,9 @@ func (c *checker) checkPattern(at fieldPath, text string, ignoreCase bool) {
 	}
 	program, err := syntax.Compile(parsed.Simplify())
 	if err != nil || len(program.Inst) > maxPatternCost {
-		c.add(at, "pattern.cost", "the pattern is too complex; at most %d instructions", maxPatternCost)
+		c.add(at, "pattern.cost",
+			"the pattern is too complex: it compiles to more than %d instructions; use + or * instead of a large count such as {1,200}",
+			maxPatternCost)
 		return
 	}
 	// The limits on the sum are reported once, at the pattern that breaks them.

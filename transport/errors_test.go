@@ -40,3 +40,10 @@ func TestServer_RecoversAndLogsPanic(t *testing.T) {
 		require.Contains(t, log.String(), "errors_test.go", "where it came from")
 	}
 }
+
+func TestServer_NamesOpenAPIDocumentForUnknownPath(t *testing.T) {
+	web, _ := apitest.StartServer(t, apitest.NewNode(t), func(*transport.Config) {})
+	a := apitest.Do(t, http.MethodGet, web.URL+"/api/v1/flags/pay", "")
+	require.Equal(t, http.StatusNotFound, a.Status, a.Body)
+	require.Contains(t, a.Body, "/api/v1/openapi.json")
+}

@@ -200,7 +200,8 @@ func (s *Server) unsupportedOnEdge(w http.ResponseWriter, r *http.Request) {
 }
 
 func (s *Server) notFound(w http.ResponseWriter, r *http.Request) {
-	detail := "path not found; the API is hoist.v1 over Connect or gRPC, and OFREP under " + ofrep.Prefix
+	detail := "path not found; a server lists the paths of the REST API at " + rest.OpenAPIPath +
+		", and the other APIs are hoist.v1 over Connect or gRPC, and OFREP under " + ofrep.Prefix
 	if strings.HasPrefix(r.URL.Path, "/hoist.v1.") {
 		detail = unknownMethodDetail
 	}

@@ -140,6 +140,8 @@ func firstNullItem(value any, exempt []string) string {
 	return ""
 }
 
+const unknownFieldMessage = "no such field; docs/reference/fields.md#rollout-plans lists them"
+
 // decodeProblem converts a JSON decoding error to a problem with the path of the field and a message for the plan's author.
 func decodeProblem(err error, document any) evaluator.Problems {
 	p := evaluator.Problem{Field: "/", Code: "decode.plan", Message: err.Error()}
@@ -152,13 +154,13 @@ func decodeProblem(err error, document any) evaluator.Problems {
 			p.Message = semantic.Err.Error()
 		}
 		if errors.Is(err, json.ErrUnknownName) {
-			p.Message = "no such field; docs/reference/rollout-plans.md lists them"
+			p.Message = unknownFieldMessage
 		}
 	}
 	var inner *json.SemanticError
 	if semantic != nil && errors.As(semantic.Err, &inner) { // an error inside a field that has its own unmarshaler
 		p.Field += string(inner.JSONPointer)
-		p.Message = "no such field; docs/reference/rollout-plans.md lists them"
+		p.Message = unknownFieldMessage
 		if inner.Err != nil && !errors.Is(inner.Err, json.ErrUnknownName) {
 			p.Message = inner.Err.Error()
 		}

@@ -19,7 +19,8 @@ func TestDecodePlan_NamesInvalidValues(t *testing.T) {
 		{`{"analysis":{"background":{"metrics":[{"interval":"-1s"}]}}}`, `invalid duration "-1s": expected`},
 		{`{"steps":[{"analysis":{"metrics":[{"requests":{"slowMargin":"200%"}}]}}]}`, `invalid rate "200%": expected`},
 		{`{"steps":[{"analysis":{"metrics":[{"requests":{"slowMargin":"2"}}]}}]}`, `invalid rate "2": expected`},
-		{`{"analysis":{"nope":"x"}}`, `no such field`},
+		{`{"analysis":{"nope":"x"}}`, `no such field; docs/reference/fields.md`},
+		{`{"rollbackWindow":{"revisions":3}}`, `no such field; docs/reference/fields.md`},
 	} {
 		var document any
 		require.NoError(t, json.Unmarshal([]byte(c.plan), &document))

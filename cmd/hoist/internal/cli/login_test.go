@@ -43,3 +43,10 @@ func TestLogin_SavesSessionsPerAddress(t *testing.T) {
 	require.NoError(t, remote.ForgetSession(hoisttest.Variables(t), "https://flags.example.com", "two"))
 	require.Empty(t, remote.SavedToken(hoisttest.Variables(t), "https://flags.example.com"))
 }
+
+func TestLogin_TakesAddressAsArgument(t *testing.T) {
+	t.Parallel()
+	addr := startDevServer(t)
+	hoisttest.Setenv(t, "HOIST_ADDR", "invalid address")
+	mustFail(t, failure.ExitFailed, "oidc_file", "login", addr, "--no-browser")
+}

@@ -187,3 +187,13 @@ func TestChangeRequestReview_ShowsReviewers(t *testing.T) {
 		require.Contains(t, mustRun(t, noun, "get", id), "review requested from bob, release, EU")
 	}
 }
+
+func TestPromotionList_FiltersByTargetEnvironment(t *testing.T) {
+	t.Parallel()
+	startDevServer(t)
+	mustRun(t, "flag", "create", "cart")
+	mustRun(t, "promotion", "create", "dev", "staging", "--flag", "cart")
+	require.Contains(t, mustRun(t, "promotion", "list", "-e", "staging"), "DRAFT")
+	require.NotContains(t, mustRun(t, "promotion", "list", "-e", "dev"), "DRAFT")
+	mustFail(t, failure.ExitUsage, "different environments", "promotion", "list", "-e", "dev", "--to", "staging")
+}

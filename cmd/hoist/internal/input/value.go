@@ -70,8 +70,11 @@ func ParseWeights(text string, variants ...string) ([]*hoistv1.Weight, error) {
 		switch {
 		case value > 100:
 			return nil, fmt.Errorf("invalid weight %q: expected at most %s=100%%", part, variant)
+		case !percent && value > 1 && !strings.Contains(text, ","):
+			return nil, fmt.Errorf("a single weight needs a percent sign; write %s%%", part)
 		case !percent && value > 1:
-			return nil, fmt.Errorf("weight %q is more than 100 %%; for a percentage write %s%%", part, part)
+			return nil, fmt.Errorf("weight %q needs a percent sign, unless all weights are plain numbers that add up to 100; "+
+				"for a percentage write %s%%", part, part)
 		case number == "1" && !percent && !strings.Contains(text, ","): // next to other fractions, 1 is unambiguous
 			return nil, fmt.Errorf("weight %q can mean 1 %% or 100 %%; write %s=1%% or %s=100%%", part, variant, variant)
 		}

@@ -78,6 +78,7 @@ var commandOptionGuesses = map[string]string{
 	"hoist flag history --from":   "hoist flag diff KEY FROM TO for two revisions, or hoist env diff FROM TO --pattern KEY",
 	"hoist flag list --stale":     "hoist flag stale",
 	"hoist flag list --all-envs":  "hoist flag get KEY --all-envs, or hoist env diff FROM TO",
+	"hoist server --dev":          "hoist dev",
 }
 
 // addAliases lets the subcommands of parent accept commandAliases, optionAliases and --json.

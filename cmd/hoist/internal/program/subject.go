@@ -18,13 +18,17 @@ func addSubjectArguments(c *cobra.Command) {
 		addSubjectArguments(child)
 	}
 	names, options := command.SubjectOf(c)
-	if len(names) == 0 {
-		return
+	if len(names) > 0 {
+		acceptSubject(c, names, options)
 	}
-	c.Use = c.Name() + " [" + strings.Join(names, " ") + "]"
-	c.Args = func(cmd *cobra.Command, args []string) error {
-		return withArgumentGuess(cmd, command.Between(0, names...)(cmd, args))
+	if check := c.Args; argumentGuesses[c.CommandPath()] != "" {
+		c.Args = func(cmd *cobra.Command, args []string) error { return withArgumentGuess(cmd, check(cmd, args)) }
 	}
+}
+
+// acceptSubject makes a command copy its positional arguments, which have the given placeholders, to the given options.
+func acceptSubject(c *cobra.Command, names, options []string) {
+	c.Use, c.Args = c.Name()+" ["+strings.Join(names, " ")+"]", command.Between(0, names...)
 	inner := c.RunE
 	c.RunE = func(cmd *cobra.Command, args []string) error {
 		for i, arg := range args {
@@ -44,6 +48,8 @@ func addSubjectArguments(c *cobra.Command) {
 // argumentGuesses maps a command with a surplus argument to the command that was probably meant.
 var argumentGuesses = map[string]string{
 	"hoist diff":             "hoist diff DIR -e ENV for flag files, or hoist promotion diff FROM TO for two environments",
+	"hoist flag rule add":    "hoist flag rule add FLAG --if CONDITION --then VARIANT",
+	"hoist import":           "hoist import --from SYSTEM FILE",
 	"hoist promotion create": "hoist promotion create FROM TO --flag KEY",
 }
 

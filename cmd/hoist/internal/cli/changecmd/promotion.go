@@ -1,6 +1,7 @@
 package changecmd
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"slices"
@@ -275,10 +276,16 @@ func warnOfKills(ctx context.Context, a *command.App, n *remote.Node, r *hoistv1
 
 func promotionListCommand(a *command.App) *cobra.Command {
 	r := &hoistv1.ListPromotionsRequest{PageSize: 100}
+	var environment string
 	c := &cobra.Command{
 		Use: "list", Aliases: []string{"ls"}, Short: "List promotions, newest first",
 		Example: "  hoist promotion list --to production --status VALIDATED", Args: command.Takes(),
 		RunE: a.Connected(func(ctx context.Context, n *remote.Node, _ []string) error {
+			if environment != "" && r.GetTargetEnvironment() != "" && environment != r.GetTargetEnvironment() {
+				return &failure.Error{Code: failure.ExitUsage, Message: "--env and --to name different environments",
+					Try: "--from SOURCE --to TARGET"}
+			}
+			r.TargetEnvironment = cmp.Or(r.GetTargetEnvironment(), environment)
 			all, err := n.Promotes.List(ctx, r)
 			if err != nil {
 				return err
@@ -306,6 +313,7 @@ func promotionListCommand(a *command.App) *cobra.Command {
 	f.StringVar(&r.Status, "status", "", "only promotions with this status, such as VALIDATED or COMPLETED")
 	f.StringVar(&r.SourceEnvironment, "from", "", "only from this environment")
 	f.StringVar(&r.TargetEnvironment, "to", "", "only into this environment")
+	f.StringVarP(&environment, "env", "e", "", "same as --to")
 	f.StringVar(&r.CreatedBy, "by", "", "only promotions created by this user")
 	f.StringVar(&r.Flag, "flag", "", "only promotions that select or change this flag or config")
 	return a.Printing(a.Remote(c), output.ListFormats...)

@@ -114,7 +114,7 @@ func convertRollout(a *command.App, in argo.Input, providers map[string]string) 
 		a.Notef("note: %s", note)
 	}
 	if err != nil {
-		hint := "correct the Rollout, or see docs/reference/rollout-plans.md for the supported fields"
+		hint := "correct the Rollout, or see docs/reference/rollout-plans.md#migrating-from-argo-rollouts for what is not supported"
 		if rejected := (argo.FieldErrors)(nil); errors.As(err, &rejected) {
 			hint = "hoist help rollout convert shows how to supply the missing values"
 		}

@@ -30,7 +30,7 @@ func readPlan(cmd *cobra.Command, path string) (string, string, error) {
 	plan, err := rollout.ParsePlan(manifest.Text(data))
 	if err != nil {
 		return "", "", &failure.Error{Code: failure.ExitUsage, Message: path + ": " + output.ProblemLines(err),
-			Try: "docs/reference/rollout-plans.md lists all fields"}
+			Try: "docs/reference/rollout-plans.md begins with a complete plan"}
 	}
 	document, err := input.CanonicalJSON(plan)
 	return document, plan.Environment, err

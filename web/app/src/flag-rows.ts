@@ -19,35 +19,42 @@ export function lastChangeOf({ changedAt, changedBy, updatedAt, updatedBy, origi
   return changedAt && changedAt !== updatedAt ? { at: changedAt, actor: changedBy } : { at: updatedAt, actor: updatedBy, origin };
 }
 
+export function rowOf(key: string, state: FlagStateJson): Row {
+  const { name = "", description = "", tags = [] } = state.flag ?? {};
+  return {
+    key,
+    state,
+    changedAt: Date.parse(lastChangeOf(state).at ?? "") || 0,
+    text: `${key} ${name} ${description} ${tags.join(" ")}`.toLowerCase(),
+  };
+}
+
 /** rowsOf returns the flags of all environments, sorted by key. An environment that comes first supplies a row's state. */
 export function rowsOf(flags: FlagsByEnvironment, envs: string[]): Row[] {
   const rows = new Map<string, Row>();
   for (const env of envs) {
     for (const [key, state] of flags.get(env) ?? []) {
       if (!rows.has(key)) {
-        const { name = "", description = "", tags = [] } = state.flag ?? {};
-        rows.set(key, {
-          key,
-          state,
-          changedAt: Date.parse(lastChangeOf(state).at ?? "") || 0,
-          text: `${key} ${name} ${description} ${tags.join(" ")}`.toLowerCase(),
-        });
+        rows.set(key, rowOf(key, state));
       }
     }
   }
   return [...rows.values()].sort((a, b) => (a.key < b.key ? -1 : 1));
 }
 
+/** A row, or anything else that a search can find. Only flags have a state. */
+export type Searchable = Pick<Row, "text"> & Partial<Pick<Row, "state">>;
+
 /** matcher returns a filter that requires every search term to match. Terms can have the prefix owner: or tag:. */
-export function matcher(text: string): (row: Row) => boolean {
+export function matcher(text: string): (row: Searchable) => boolean {
   const words = text.toLowerCase().split(/\s+/).filter(Boolean);
-  const tests = words.map((word): ((row: Row) => boolean) => {
+  const tests = words.map((word): ((row: Searchable) => boolean) => {
     const [, kind, value = ""] = /^(owner|tag):(.*)$/.exec(word) ?? [];
     switch (kind) {
       case "owner":
-        return (row) => (row.state.flag?.owner ?? "").toLowerCase().includes(value);
+        return (row) => (row.state?.flag?.owner ?? "").toLowerCase().includes(value);
       case "tag":
-        return (row) => (row.state.flag?.tags ?? []).some((t) => t.toLowerCase().includes(value));
+        return (row) => (row.state?.flag?.tags ?? []).some((t) => t.toLowerCase().includes(value));
       default:
         return (row) => row.text.includes(word);
     }

@@ -1,21 +1,16 @@
 // Finds what lists a key, such as a customer's, for the flag list and for the search in the top bar.
 import { api } from "./api";
-import type { ListSegmentsResponseJson, SegmentJson } from "./api/hoist/v1/segment_pb";
+import type { SegmentJson } from "./api/hoist/v1/segment_pb";
 import { clausesOf } from "./context";
+import { readAllPages } from "./pages";
 import { flags } from "./store";
 
-async function listSegments(environment: string, mentions: string, signal: AbortSignal): Promise<SegmentJson[]> {
-  const segments: SegmentJson[] = [];
-  for (let pageToken: string | undefined = ""; pageToken !== undefined;) {
-    const page: ListSegmentsResponseJson = await api.read(
-      "SegmentService/List",
-      { environment, mentions, pageSize: 1000, pageToken },
-      signal,
-    );
-    segments.push(...(page.segments ?? []).flatMap((s) => s.state?.segment ?? []));
-    pageToken = page.nextPageToken;
-  }
-  return segments;
+/** listSegments returns the segments that list the key mentions, or all segments if it is empty. */
+export async function listSegments(environment: string, mentions: string, signal?: AbortSignal): Promise<SegmentJson[]> {
+  const pages = await readAllPages((pageToken) =>
+    api.read("SegmentService/List", { environment, mentions, pageSize: 1000, pageToken }, signal),
+  );
+  return pages.flatMap((page) => page.segments ?? []).flatMap((s) => s.state?.segment ?? []);
 }
 
 /** findMentions returns the keys of the segments that list a key, and of the flags that list it themselves or through such a segment. */
@@ -24,10 +19,13 @@ export async function findMentions(
   mentions: string,
   signal: AbortSignal,
 ): Promise<{ flags: string[]; segments: string[] }> {
-  const [{ flags: direct = [] }, listing] = await Promise.all([
-    api.read("FlagService/List", { environment, mentions, includeArchived: true, pageSize: 1000 }, signal),
+  const [pages, listing] = await Promise.all([
+    readAllPages((pageToken) =>
+      api.read("FlagService/List", { environment, mentions, includeArchived: true, pageSize: 1000, pageToken }, signal),
+    ),
     listSegments(environment, mentions, signal),
   ]);
+  const direct = pages.flatMap((page) => page.flags ?? []);
   const segments = listing.map((s) => s.key ?? "");
   const all = segments.length > 0 ? await listSegments(environment, "", signal) : []; // a segment can include another
   const indirect = [...(flags.value.get(environment)?.values() ?? [])].filter(

@@ -5,6 +5,7 @@ import type { RolloutJson } from "../api/hoist/v1/rollout_pb";
 import type { ScheduleJson } from "../api/hoist/v1/schedule_pb";
 import { screen } from "../address";
 import { useLoaded } from "../loaded";
+import { usePaged } from "../parts/paged";
 import { percent } from "../served";
 import { ActionButton } from "../parts/act";
 import { actorName, formatSpan } from "../parts/basics";
@@ -27,8 +28,6 @@ interface Entry {
   about: ComponentChildren;
   pause?: { verb: "rollout.pause" | "schedule.pause"; run: () => void };
 }
-
-const maxEntries = 8;
 
 function until(at: string): string {
   const left = (Date.parse(at) - Date.now()) / 1000;
@@ -102,13 +101,14 @@ export function Upcoming({ env }: { env: string }) {
     environment.value?.revision,
   );
   const entries = upcomingChanges(env, rollouts.value.get(env) ?? [], schedules.data ?? [], schedules.reload);
+  const { shown, showMore } = usePaged(entries, 8);
   return (
     <aside class="panel stack start" aria-labelledby="upcoming">
       <h2 id="upcoming">Upcoming</h2>
       <LoadState of={schedules} what="the schedules" />
       {entries.length === 0 && schedules.data && rollouts.value.has(env) && <p class="muted">No changes are scheduled.</p>}
       <ol class="timeline upcoming">
-        {entries.slice(0, maxEntries).map((e) => (
+        {shown.map((e) => (
           <li key={e.id}>
             <Estimate at={Date.parse(e.at)} />
             <div>
@@ -124,11 +124,7 @@ export function Upcoming({ env }: { env: string }) {
           </li>
         ))}
       </ol>
-      {entries.length > maxEntries && (
-        <p class="small muted">
-          These are the next {maxEntries} of {entries.length.toLocaleString("en")}.
-        </p>
-      )}
+      {showMore}
     </aside>
   );
 }

@@ -7,6 +7,7 @@ import type { FlagJson } from "../api/hoist/v1/flag_pb";
 import { Ago, CodeText, Icon } from "../parts/basics";
 import { CodeBlock } from "../parts/copy";
 import { ErrorMessage, TextField } from "../parts/fields";
+import { PagedNames } from "../parts/paged";
 import { Skeleton } from "../parts/skeleton";
 import { usePolled } from "../polled";
 import { clonePath, isApplicationName, parseServerUrl, type Sdk, sdks } from "../snippets";
@@ -79,8 +80,7 @@ function FirstEvaluation({ env, flag, sdk, application }: { env: string; flag: F
       {!own && <Gaps coverage={known?.coverage} />}
       {!own && others.length > 0 && (
         <p class="small muted">
-          Other applications that use {key}: {others.slice(0, 10).join(", ")}
-          {others.length > 10 && ", …"}
+          Other applications that use {key}: <PagedNames names={others.flatMap((name) => name ?? [])} pageSize={10} />
         </p>
       )}
       {arrived && (

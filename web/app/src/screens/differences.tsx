@@ -1,5 +1,5 @@
 // One item of a change request, a promotion or a revert: the diff of a flag or segment, or the description of another object.
-import { useMemo, useState } from "preact/hooks";
+import { useMemo } from "preact/hooks";
 import type { ChangedItemJson, ItemWriteJson } from "../api/hoist/v1/change_pb";
 import { screen } from "../address";
 import { decodeRecord, type Definition, type DefinitionKind, withoutRanges } from "../diff";
@@ -8,6 +8,7 @@ import { withLocalTimes } from "../local-time";
 import { actorName, CodeText, When } from "../parts/basics";
 import { Diff } from "../parts/diff";
 import { Ladder } from "../parts/ladder";
+import { usePaged } from "../parts/paged";
 import { describeDetail, describePlanTarget } from "../plan-lines";
 import { describeStoredSchedule } from "../schedule-text";
 import { flags } from "../store";
@@ -138,18 +139,13 @@ const pageSize = 50;
 
 /** ItemList shows the items in pages, because a promotion can have thousands. */
 export function ItemList({ items, ...options }: Options & { items: ChangedItemJson[] }) {
-  const [limit, setLimit] = useState(pageSize);
-  const ordered = items.length > pageSize ? sortExistingFirst(items) : items;
+  const { shown, showMore } = usePaged(items.length > pageSize ? sortExistingFirst(items) : items, pageSize);
   return (
     <>
-      {ordered.slice(0, limit).map((item, i) => (
+      {shown.map((item, i) => (
         <Differences key={`${i} ${item.kind} ${item.key}`} item={item} {...options} />
       ))}
-      {items.length > limit && (
-        <button class="btn" type="button" onClick={() => setLimit(limit * 4)}>
-          Show more ({(items.length - limit).toLocaleString("en")} not shown)
-        </button>
-      )}
+      {showMore}
     </>
   );
 }

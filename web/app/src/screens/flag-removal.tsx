@@ -8,6 +8,7 @@ import { Fact } from "../parts/basics";
 import { errorText, openDialog, toast } from "../parts/dialog";
 import { TextField } from "../parts/fields";
 import { EnvironmentChoice, type Outcomes, succeeded, summarizeOutcomes, writeInEach } from "../parts/outcomes";
+import { PagedNames } from "../parts/paged";
 import { whyNotAllowed } from "../permissions";
 import { describeWarning, warningsOf } from "../problems";
 import { cacheFlag, environments, flags, refresh } from "../store";
@@ -177,8 +178,7 @@ export function removeFlags(removal: Removal, current: string, keys: string[], d
       <>
         {keys.length > 1 && (
           <p class="small key-list">
-            {keys.slice(0, 50).join(", ")}
-            {keys.length > 50 && ` and ${keys.length - 50} more`}
+            <PagedNames names={keys} pageSize={50} />
           </p>
         )}
         <EnvironmentChoice

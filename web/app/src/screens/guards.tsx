@@ -1,5 +1,4 @@
 // Guarded writes: writes that hoist watches for a while, and reverts if a metric fails.
-import { useState } from "preact/hooks";
 import { api } from "../api";
 import type { FlagStateJson } from "../api/hoist/v1/flag_pb";
 import type { GuardJson } from "../api/hoist/v1/guard_pb";
@@ -10,6 +9,7 @@ import { actorName, Fact, Icon, When } from "../parts/basics";
 import { CodeBlock } from "../parts/copy";
 import { openDialog, toast } from "../parts/dialog";
 import { ErrorMessage } from "../parts/fields";
+import { usePaged } from "../parts/paged";
 import { missingRole } from "../permissions";
 import { usePolled } from "../polled";
 import { samePerson } from "../review-status";
@@ -166,8 +166,10 @@ const useGuards = (env: string) =>
 
 export function GuardedChanges({ env }: { env: string }) {
   const { known = [], error } = useGuards(env);
-  const [shown, setShown] = useState(5);
-  const ended = known.filter((g) => !isRunning(g));
+  const ended = usePaged(
+    known.filter((g) => !isRunning(g)),
+    5,
+  );
   return known.length === 0 && !error ? null : (
     <section class="stack" aria-labelledby="guarded">
       <h2 id="guarded">Guarded writes</h2>
@@ -185,7 +187,7 @@ export function GuardedChanges({ env }: { env: string }) {
           </tr>
         </thead>
         <tbody>
-          {[...known.filter(isRunning), ...ended.slice(0, shown)].map((g) => (
+          {[...known.filter(isRunning), ...ended.shown].map((g) => (
             <tr key={g.id}>
               <th scope="row">
                 <a href={screen({ guard: g.id })}>{guardSubject(g)}</a>
@@ -202,13 +204,7 @@ export function GuardedChanges({ env }: { env: string }) {
           ))}
         </tbody>
       </table>
-      {ended.length > shown && (
-        <div class="btns">
-          <button class="btn" type="button" onClick={() => setShown(shown + 50)}>
-            Show more guarded writes
-          </button>
-        </div>
-      )}
+      {ended.showMore}
     </section>
   );
 }

@@ -5,6 +5,7 @@ import type { FlagJson } from "../api/hoist/v1/flag_pb";
 import { counted } from "../format";
 import { useLoaded } from "../loaded";
 import { Variant } from "../parts/basics";
+import { usePaged } from "../parts/paged";
 import { missingRole } from "../permissions";
 import { applicationList, mayBeTokenId, uncoveredApplications } from "../sample-coverage";
 import { ruleName } from "../served";
@@ -34,8 +35,6 @@ export const affectedText = ({ people = 0, changed = 0, changedLater = 0 }: Prev
   `Affects ${count(Math.max(changed, changedLater))} of ${counted(people, "recent user")}`;
 
 /** The maximum number of example users to list. The counts include all users. */
-const maxExamples = 20;
-
 /** Labels for the groups that neither a rule nor the default decides. */
 const reasons: Record<string, string> = { DISABLED: "Targeting is off", PREREQUISITE_FAILED: "Prerequisite not met" };
 
@@ -96,6 +95,8 @@ interface Props {
 /** Impact shows the affected users, grouped by rule if flag is given, and otherwise by flag. */
 export function Impact({ flag, answer, proposed }: Props) {
   const { people = 0, changed = 0, changedLater, groups = [], examples = [] } = answer;
+  const pagedGroups = usePaged(groups, 6);
+  const pagedExamples = usePaged(examples, 20);
   const shown = Math.max(changedLater ?? 0, changed);
   if (people === 0) {
     return answer.off ? (
@@ -132,7 +133,7 @@ export function Impact({ flag, answer, proposed }: Props) {
             </tr>
           </thead>
           <tbody>
-            {groups.slice(0, 6).map((g) => (
+            {pagedGroups.shown.map((g) => (
               <tr key={`${g.flag} ${g.ruleId} ${g.before} ${g.after}`}>
                 <th scope="row" class="why">
                   {flag ? (reasons[g.reason ?? ""] ?? who(g.ruleId)) : g.flag}
@@ -153,15 +154,16 @@ export function Impact({ flag, answer, proposed }: Props) {
           </tbody>
         </table>
       )}
-      {groups.length > 6 && <p class="small muted">These are the six largest groups.</p>}
+      {pagedGroups.showMore}
       {examples.length > 0 && (
         <details>
-          <summary>{examples.length > maxExamples ? `${maxExamples} of them` : "Show users"}</summary>
+          <summary>{examples.length < changed ? `${examples.length} of them` : "Show users"}</summary>
           <ul class="examples small">
-            {examples.slice(0, maxExamples).map((p, i) => (
+            {pagedExamples.shown.map((p, i) => (
               <li key={i}>{p.key || <span class="muted">user without a key</span>}</li>
             ))}
           </ul>
+          {pagedExamples.showMore}
         </details>
       )}
     </>

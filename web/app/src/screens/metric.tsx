@@ -5,6 +5,7 @@ import { counted } from "../format";
 import { formatLimit, formatResult, metricLimit, numberOf } from "../measurements";
 import { When } from "../parts/basics";
 import { ErrorMessage } from "../parts/fields";
+import { usePaged } from "../parts/paged";
 import { formatClock, Plot, type Point, type StepMark } from "../parts/plot";
 import { isDecidedByOtherSymptom } from "../request-findings";
 import { describeCounts, metricHealth, verdictHealth } from "../rollout-text";
@@ -13,7 +14,7 @@ import { EvidenceTable } from "./metric-evidence";
 import { type Measurement, secondsOf } from "./rollout-series";
 import { InlineCode, RolloutSummary } from "./rollout-summary";
 
-const maxRows = 10;
+const pageSize = 10;
 
 const hasFailed = (x: Measurement) => x.verdict === "Failed";
 
@@ -23,6 +24,8 @@ const MeasuredAt = ({ of: x }: { of: Measurement }) =>
 
 function Details({ metric: m, measurements }: { metric: RolloutMetricJson; measurements: Measurement[] }) {
   const detail = measurements.at(-1)?.detail;
+  // Every failure is listed, however old it is.
+  const { shown, showMore } = usePaged(measurements.filter((x) => !hasFailed(x)).reverse(), pageSize);
   // The values of a requests metric are its failure rates, whichever symptom has decided.
   const hasValues = m.provider !== "requests";
   const fields = {
@@ -57,7 +60,7 @@ function Details({ metric: m, measurements }: { metric: RolloutMetricJson; measu
         </thead>
         <tbody>
           {measurements
-            .filter((x, i) => hasFailed(x) || i >= measurements.length - maxRows)
+            .filter((x) => hasFailed(x) || shown.includes(x))
             .reverse()
             .map((x) => (
               <tr key={x.at}>
@@ -82,7 +85,7 @@ function Details({ metric: m, measurements }: { metric: RolloutMetricJson; measu
             ))}
         </tbody>
       </table>
-      {measurements.length > maxRows && <p class="small muted">The newest {counted(maxRows, "measurement")}, and the earlier failures.</p>}
+      {showMore}
     </details>
   );
 }

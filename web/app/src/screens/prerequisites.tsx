@@ -9,6 +9,7 @@ import { ActionButton } from "../parts/act";
 import { Fact, Icon } from "../parts/basics";
 import { openDialog } from "../parts/dialog";
 import { ErrorMessage } from "../parts/fields";
+import { usePaged } from "../parts/paged";
 import { StatusLabel } from "../parts/status-label";
 import { messageAt } from "../problems";
 import { flags } from "../store";
@@ -129,21 +130,20 @@ export function Prerequisites({ editor, steps }: { editor: FlagEditor; steps: Ex
   );
 }
 
-const maxDependents = 20;
-
 export function Dependents({ env, flag }: { env: string; flag: string }) {
   const keys = dependentsOf(flag, flagsIn(env));
+  const { shown, showMore } = usePaged(keys, 20, flag);
   return keys.length === 0 ? null : (
     <section class="stack" aria-labelledby="dependents">
       <h2 id="dependents">Dependent flags</h2>
       <ul class="facts">
-        {keys.slice(0, maxDependents).map((key) => (
+        {shown.map((key) => (
           <Fact key={key} icon="link">
             <a href={screen({ flag: key })}>{key}</a>
           </Fact>
         ))}
-        {keys.length > maxDependents && <li>and {keys.length - maxDependents} more</li>}
       </ul>
+      {showMore}
     </section>
   );
 }

@@ -1,9 +1,10 @@
 // Lists the flags that a promotion can include, and decides which of them a selection of several flags leaves out.
-import { useMemo, useState } from "preact/hooks";
+import { useMemo } from "preact/hooks";
 import type { EffectJson, ProblemJson } from "../api/hoist/v1/common_pb";
 import type { FlagJson } from "../api/hoist/v1/flag_pb";
 import { decodeRecord, summarizeDiff, withoutRanges } from "../diff";
 import { Disclosure } from "../parts/disclosure";
+import { usePaged } from "../parts/paged";
 import { describeWarning } from "../problems";
 import { type Candidate, ownItem, promotedItems } from "../promotion-plan";
 import { flags, rolloutsOf } from "../store";
@@ -95,11 +96,11 @@ interface CandidatesProps {
 }
 
 export function Candidates({ of: all, source, target, allowed, failures, effect, isPending, selected, select }: CandidatesProps) {
-  const [limit, setLimit] = useState(pageSize);
+  const { shown, showMore } = usePaged(all, pageSize);
   return all.length === 0 ? null : (
     <>
       <ul class="timeline candidates">
-        {all.slice(0, limit).map((c) => {
+        {shown.map((c) => {
           const [blocked, failure] = [blockReason(target, c.key), failures?.get(c.key)];
           const note = (
             <>
@@ -136,11 +137,7 @@ export function Candidates({ of: all, source, target, allowed, failures, effect,
           );
         })}
       </ul>
-      {all.length > limit && (
-        <button class="btn" type="button" onClick={() => setLimit(limit * 4)}>
-          Show more ({(all.length - limit).toLocaleString("en")} not shown)
-        </button>
-      )}
+      {showMore}
     </>
   );
 }

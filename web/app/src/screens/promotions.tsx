@@ -6,6 +6,7 @@ import { href, navigate, query, screen } from "../address";
 import { counted } from "../format";
 import { policyOf } from "../inbox";
 import { useLoaded } from "../loaded";
+import { readAllPages } from "../pages";
 import { Icon } from "../parts/basics";
 import { Disclosure } from "../parts/disclosure";
 import { LoadState } from "../parts/load-state";
@@ -37,10 +38,11 @@ function EnvironmentSelect({ label, value, change }: { label: string; value: str
 }
 
 function Recent({ source, target }: { source: string; target: string }) {
-  const load = async () =>
-    (
-      (await api.read("PromotionService/List", { sourceEnvironment: source, targetEnvironment: target, pageSize: 40 })).promotions ?? []
-    ).map(promotionAsChange);
+  const load = async () => {
+    const request = { sourceEnvironment: source, targetEnvironment: target, pageSize: 1000 };
+    const pages = await readAllPages((pageToken) => api.read("PromotionService/List", { ...request, pageToken }));
+    return pages.flatMap((page) => page.promotions ?? []).map(promotionAsChange);
+  };
   const recent = useLoaded(load, "", latestRevision.value);
   return recent.data?.length === 0 && !recent.error ? null : (
     <section class="stack" aria-labelledby="recent">

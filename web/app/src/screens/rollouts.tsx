@@ -1,5 +1,4 @@
 // The rollout list: first the rollouts that need attention, then those in progress, guarded writes, and finished rollouts.
-import { useState } from "preact/hooks";
 import { api } from "../api";
 import type { RolloutJson } from "../api/hoist/v1/rollout_pb";
 import { screen } from "../address";
@@ -11,6 +10,7 @@ import { actorName, Icon, Variant, When } from "../parts/basics";
 import { Estimate } from "../parts/estimate";
 import { ErrorMessage } from "../parts/fields";
 import { Ladder, Thumbnail } from "../parts/ladder";
+import { usePaged } from "../parts/paged";
 import { ScreenTabs } from "../parts/screen-tabs";
 import { usePolled } from "../polled";
 import {
@@ -116,7 +116,7 @@ function InProgress({ rollout: r }: { rollout: RolloutJson }) {
 }
 
 function Finished({ rollouts }: { rollouts: RolloutJson[] }) {
-  const [shown, setShown] = useState(10);
+  const { shown, showMore } = usePaged(rollouts, 10);
   return (
     <section class="stack" aria-labelledby="finished">
       <h2 id="finished">Finished</h2>
@@ -132,7 +132,7 @@ function Finished({ rollouts }: { rollouts: RolloutJson[] }) {
           </tr>
         </thead>
         <tbody>
-          {rollouts.slice(0, shown).map((r) => (
+          {shown.map((r) => (
             <tr key={r.id}>
               <th scope="row">
                 <a href={screen({ rollout: r.id })}>{r.flag}</a>
@@ -148,13 +148,7 @@ function Finished({ rollouts }: { rollouts: RolloutJson[] }) {
           ))}
         </tbody>
       </table>
-      {rollouts.length > shown && (
-        <div class="btns">
-          <button class="btn" type="button" onClick={() => setShown(shown + 50)}>
-            Show more
-          </button>
-        </div>
-      )}
+      {showMore}
     </section>
   );
 }

@@ -2,8 +2,10 @@
 import { useState } from "preact/hooks";
 import type { FlagStateJson } from "../api/hoist/v1/flag_pb";
 import { screen } from "../address";
+import { matcher, rowOf } from "../flag-rows";
 import { TextField } from "../parts/fields";
 import { RestoredNotice, useFormDraft } from "../parts/form-draft";
+import { usePaged } from "../parts/paged";
 import { StatusLabel } from "../parts/status-label";
 import { flags } from "../store";
 import { launchesNeedApproval } from "../write";
@@ -24,21 +26,16 @@ export function flagBlocker({ flag = {}, killed }: FlagStateJson): string {
   return reasons.find(Boolean) || "";
 }
 
-const maxListed = 20;
-
 export function ChooseFlag({ env }: { env: string }) {
   const [filter, setFilter] = useState("");
   const all = flags.value.get(env);
-  const matches = [...(all?.values() ?? [])].filter(
-    ({ flag }) => !flag?.archived && `${flag?.key} ${flag?.name ?? ""}`.toLowerCase().includes(filter.trim().toLowerCase()),
-  );
+  const fits = matcher(filter);
+  const matches = [...(all ?? [])].flatMap(([key, state]) => (!state.flag?.archived && fits(rowOf(key, state)) ? [state] : []));
   const found = [...matches.filter((s) => !flagBlocker(s)), ...matches.filter(flagBlocker)];
+  const { shown, showMore } = usePaged(found, 20, filter);
   const listStatus = () => {
     if (!all) {
       return "Loading…";
-    }
-    if (found.length > maxListed) {
-      return `${(found.length - maxListed).toLocaleString("en")} more. Type to narrow the list.`;
     }
     if (found.length > 0) {
       return "";
@@ -59,13 +56,14 @@ export function ChooseFlag({ env }: { env: string }) {
       <div class="stack choose-flag">
         <TextField id="start-filter" label="Find a flag" focus value={filter} change={setFilter} />
         <ul>
-          {found.slice(0, maxListed).map((state) => (
+          {shown.map((state) => (
             <li key={state.flag?.key}>
               <a href={screen({ start: state.flag?.key })}>{state.flag?.key}</a>
               {flagBlocker(state) ? <span class="muted small">{flagBlocker(state)}</span> : <StatusLabel state={state} />}
             </li>
           ))}
         </ul>
+        {showMore}
         <p class="muted" role="status">
           {listStatus()}
         </p>

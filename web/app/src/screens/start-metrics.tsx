@@ -6,6 +6,7 @@ import { capitalized, counted } from "../format";
 import { ActionMenu } from "../parts/action-bar";
 import { errorText } from "../parts/dialog";
 import { ErrorMessage, TextField } from "../parts/fields";
+import { usePaged } from "../parts/paged";
 import {
   hasLimit,
   isQuery,
@@ -240,17 +241,15 @@ interface Props {
   showMissing: boolean;
 }
 
-/** The number of unselected metrics that are listed without a search. Each runs its query. */
+/** The number of unselected metrics that are listed at first. Each runs its query. */
 const maxOffered = 8;
 
 export function EditMetrics({ forms, change, catalog, runner, showMissing }: Props) {
   const [search, setSearch] = useState("");
   const known = useMemo(() => catalog.known.map((k) => ({ ...k, form: { ...metricFormOf(k.metric), selected: false } })), [catalog.known]);
-  const offered = known
-    .filter((k) => `${k.metric.name} ${k.title ?? ""} ${k.origin}`.toLowerCase().includes(search.trim().toLowerCase()))
-    .slice(0, maxOffered)
-    .map((k) => k.form)
-    .filter((form) => !forms.some((f) => f.base?.name === form.name));
+  const matching = known.filter((k) => `${k.metric.name} ${k.title ?? ""} ${k.origin}`.toLowerCase().includes(search.trim().toLowerCase()));
+  const { shown, showMore } = usePaged(matching, maxOffered, search);
+  const offered = shown.map((k) => k.form).filter((form) => !forms.some((f) => f.base?.name === form.name));
   const put = (id: number, changes: Partial<MetricForm>) =>
     change([...forms, ...offered.filter((f) => f.id === id)].map((f) => (f.id === id ? { ...f, ...changes } : f)));
   // Opening or removing a panel also removes or displaces the button that had the focus.
@@ -271,6 +270,7 @@ export function EditMetrics({ forms, change, catalog, runner, showMissing }: Pro
           setFocusOn(changes.open ? firstField(id) : focusOn);
         }}
       />
+      {showMore}
       {forms.map(
         (form, i) =>
           form.open && (

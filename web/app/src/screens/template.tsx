@@ -9,6 +9,7 @@ import { actorName, Fact, When } from "../parts/basics";
 import { CodeBlock } from "../parts/copy";
 import { ErrorMessage } from "../parts/fields";
 import { Ladder } from "../parts/ladder";
+import { usePaged } from "../parts/paged";
 import { Skeleton } from "../parts/skeleton";
 import { planFormOf } from "../plan";
 import { planDuration } from "../rollout-steps";
@@ -19,11 +20,9 @@ import { deleteTemplate } from "./template-actions";
 import { TemplateEditor } from "./template-editor";
 import { guardsAllChanges, useTemplates } from "./templates";
 
-const maxListed = 20;
-
 function Uses({ env, template: t, rollouts }: { env: string; template: TemplateJson; rollouts: RolloutJson[] }) {
   const own = rollouts.filter((r) => r.template === t.key);
-  const earlierNote = own.length > maxListed ? `And ${own.length - maxListed} earlier rollouts. ` : "";
+  const { shown, showMore } = usePaged(own, 20);
   return (
     <aside class="stack" aria-labelledby="uses">
       <h2 id="uses">Used by</h2>
@@ -34,16 +33,15 @@ function Uses({ env, template: t, rollouts }: { env: string; template: TemplateJ
             The policy of {env}, which guards every change for {duration(environment.value?.policy?.guard ?? "")}.
           </Fact>
         )}
-        {own.slice(0, maxListed).map((r) => (
+        {shown.map((r) => (
           <Fact key={r.id} icon="rollout">
             <a href={screen({ rollout: r.id })}>{r.flag}</a>: {rolloutStatus(r)}, started <When at={r.createdAt} />
           </Fact>
         ))}
       </ul>
+      {showMore}
       <p class="small muted">
-        {own.length === 0
-          ? "No recent rollout was started from this template."
-          : `${earlierNote}A rollout keeps the plan that it started with.`}
+        {own.length === 0 ? "No recent rollout was started from this template." : "A rollout keeps the plan that it started with."}
       </p>
     </aside>
   );

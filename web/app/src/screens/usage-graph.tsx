@@ -1,8 +1,8 @@
 // The graph of a flag's evaluations: stacked columns by variant, with a numbered marker for each step that contains changes.
-import { counted } from "../format";
 import { useState } from "preact/hooks";
 import { Attribution } from "../parts/attribution";
 import { variantClass, When } from "../parts/basics";
+import { usePaged } from "../parts/paged";
 import { axisTop, type Column, variantLabel } from "../usage";
 import type { Change } from "./usage-changes";
 
@@ -76,6 +76,24 @@ function CountsTable({ columns, variants }: Pick<Props, "columns" | "variants">)
         </div>
       )}
     </details>
+  );
+}
+
+/** GroupChanges lists the newest changes of a group, oldest first. */
+function GroupChanges({ changes }: { changes: Change[] }) {
+  const { shown, showMore } = usePaged([...changes].reverse(), 5);
+  return (
+    <ul>
+      {showMore && <li>{showMore}</li>}
+      {shown.reverse().map((c, n) => (
+        <li key={n}>
+          <When at={c.at} /> <span class={c.kill ? "killed" : undefined}>{c.what}</span>{" "}
+          <span class="muted">
+            · <Attribution write={c.who} />
+          </span>
+        </li>
+      ))}
+    </ul>
   );
 }
 
@@ -162,17 +180,7 @@ export function UsageGraph({ columns, stepMs, variants, off, changes }: Props) {
           {groups.map((group, i) => (
             <li key={i}>
               <span class="count">{i + 1}</span>
-              <ul>
-                {group.changes.length > 5 && <li class="muted">{counted(group.changes.length - 5, "earlier change")}</li>}
-                {group.changes.slice(-5).map((c, n) => (
-                  <li key={n}>
-                    <When at={c.at} /> <span class={c.kill ? "killed" : undefined}>{c.what}</span>{" "}
-                    <span class="muted">
-                      · <Attribution write={c.who} />
-                    </span>
-                  </li>
-                ))}
-              </ul>
+              <GroupChanges changes={group.changes} />
             </li>
           ))}
         </ol>

@@ -1,62 +1,79 @@
 // The search in the top bar. It finds screens, flags, segments and experiments of the selected environment, and what lists a customer's key.
-import { useEffect, useState } from "preact/hooks";
+import { useEffect, useMemo, useState } from "preact/hooks";
 import { navigate, screen } from "../address";
 import { api } from "../api";
+import { matcher, rowsOf, type Searchable } from "../flag-rows";
+import { readAllPages } from "../pages";
 import { Icon } from "../parts/basics";
+import { showMoreLabel, usePageLimit } from "../parts/paged";
 import { screens } from "../screen-table";
 import { currentEnv, environments, flags } from "../store";
 
 interface Result {
   kind: string;
   label: string;
-  /** Other text that the search matches. */
-  about?: string;
   href: string;
 }
 
-/** The maximum number of results of each kind. */
-const maxPerKind = 6;
+type Candidate = Result & Searchable;
 
-/**
- * best returns the matching results: exact matches first, then prefixes, then other matches of the label, then those of the description.
- */
-function best(candidates: Result[], wanted: string): Result[] {
-  const rank = ({ label, about = "" }: Result) => {
+/** candidate returns a result whose label and description the search matches. */
+const candidate = (kind: string, label = "", about = "", href = ""): Candidate => ({
+  kind,
+  label,
+  href,
+  text: `${label} ${about}`.toLowerCase(),
+});
+
+/** The number of results of each kind that are shown at first. */
+const pageSize = 6;
+
+/** findResults matches as the flag list does. Exact labels come first, then prefixes, then other matches of the label, then the rest. */
+function findResults(candidates: Candidate[], wanted: string): Result[] {
+  const matches = matcher(wanted);
+  const rank = ({ label }: Result) => {
     const name = label.toLowerCase();
-    return [name === wanted, name.startsWith(wanted), name.includes(wanted), about.toLowerCase().includes(wanted)].indexOf(true);
+    return [name === wanted, name.startsWith(wanted), matches({ text: name }), true].indexOf(true);
   };
-  const counts = new Map<string, number>();
   return candidates
+    .filter(matches)
     .map((result) => ({ result, rank: rank(result) }))
-    .filter((r) => r.rank >= 0)
     .sort((a, b) => a.rank - b.rank)
-    .map((r) => r.result)
-    .filter(({ kind }) => (counts.set(kind, (counts.get(kind) ?? 0) + 1).get(kind) ?? 0) <= maxPerKind);
+    .map((r) => r.result);
 }
 
+function firstOfEachKind(results: Result[], limit: number): Result[] {
+  const counts = new Map<string, number>();
+  return results.filter(({ kind }) => (counts.set(kind, (counts.get(kind) ?? 0) + 1).get(kind) ?? 0) <= limit);
+}
+
+/** The option that shows more results has this in place of a URL. */
+const showMoreHref = "#more";
+
 /** useRemote returns the segments and experiments, which the store does not hold. */
-function useRemote(env: string, wanted: string): { results: Result[]; failed: boolean } {
-  const [found, setFound] = useState({ env, results: [] as Result[], failed: false });
+function useRemote(env: string, wanted: string): { results: Candidate[]; failed: boolean } {
+  const [found, setFound] = useState({ env, results: [] as Candidate[], failed: false });
   useEffect(() => {
     if (!wanted) {
       return undefined;
     }
     const request = new AbortController();
-    const put = (results: Result[], failed: boolean) => request.signal.aborted || setFound({ env, results, failed });
+    const put = (results: Candidate[], failed: boolean) => request.signal.aborted || setFound({ env, results, failed });
     Promise.all([
-      api.read("SegmentService/List", { environment: env, query: wanted }, request.signal),
+      // The server matches one term, and findResults the others.
+      readAllPages((pageToken) =>
+        api.read("SegmentService/List", { environment: env, query: wanted.split(/\s/)[0], pageToken }, request.signal),
+      ),
       api.read("ExperimentService/List", { environment: env }, request.signal),
     ]).then(
-      ([{ segments = [] }, { experiments = [] }]) =>
+      ([pages, { experiments = [] }]) =>
         put(
           [
-            ...segments.map(({ state }) => ({
-              kind: "segment",
-              label: state?.segment?.key ?? "",
-              about: state?.segment?.name,
-              href: screen({ segment: state?.segment?.key }),
-            })),
-            ...experiments.map((x) => ({ kind: "experiment", label: x.key ?? "", about: x.name, href: screen({ experiment: x.key }) })),
+            ...pages
+              .flatMap((page) => page.segments ?? [])
+              .flatMap(({ state }) => state?.segment ?? [])
+              .map((s) => candidate("segment", s.key, s.name, screen({ segment: s.key }))),
+            ...experiments.map((x) => candidate("experiment", x.key, x.name, screen({ experiment: x.key }))),
           ],
           false,
         ),
@@ -101,15 +118,10 @@ function useMentions(env: string, key: string): { results: Result[]; failed: boo
   return found.env === env && found.key === key ? found : { results: [], failed: false };
 }
 
-function localResults(env: string): Result[] {
+function localCandidates(env: string): Candidate[] {
   return [
-    ...[...(flags.value.get(env) ?? [])].map(([key, state]) => ({
-      kind: "flag",
-      label: key,
-      about: state.flag?.name,
-      href: screen({ flag: key }),
-    })),
-    ...screens.map((s) => ({ kind: "screen", label: s.label, about: s.about, href: screen({ at: s.name }) })),
+    ...rowsOf(flags.value, [env]).map((row) => ({ ...row, kind: "flag", label: row.key, href: screen({ flag: row.key }) })),
+    ...screens.map((s) => candidate("screen", s.label, s.about, screen({ at: s.name }))),
   ];
 }
 
@@ -120,21 +132,30 @@ export function Search() {
   const wanted = text.trim().toLowerCase();
   const remote = useRemote(currentEnv(), wanted);
   const mentions = useMentions(currentEnv(), text.trim());
-  const named = () => best([...localResults(currentEnv()), ...remote.results], wanted);
-  const results =
-    wanted && open
-      ? [
-          ...new Map([...named(), ...mentions.results].map((r) => [r.href, r])).values(),
-          { kind: "list", label: `Filter flags by “${text.trim()}”`, href: screen({ find: text.trim() }) },
-        ]
-      : [];
+  const isSearching = Boolean(wanted) && open;
+  const local = useMemo(() => (isSearching ? localCandidates(currentEnv()) : []), [isSearching, currentEnv(), flags.value]);
+  const [limit, raiseLimit] = usePageLimit(pageSize, wanted);
+  const found = isSearching
+    ? [...new Map([...findResults([...local, ...remote.results], wanted), ...mentions.results].map((r) => [r.href, r])).values()]
+    : [];
+  const shown = firstOfEachKind(found, limit);
+  const results = isSearching
+    ? [
+        ...shown,
+        ...(shown.length < found.length ? [{ kind: "", label: showMoreLabel(found.length - shown.length), href: showMoreHref }] : []),
+        { kind: "list", label: `Filter flags by “${text.trim()}”`, href: screen({ find: text.trim() }) },
+      ]
+    : [];
   const active = Math.max(
     results.findIndex((r) => r.href === chosen),
     0,
   );
   useEffect(() => document.getElementById(`search-result-${active}`)?.scrollIntoView({ block: "nearest" }), [chosen]);
   const go = (result: Result | undefined) => {
-    if (result) {
+    if (result?.href === showMoreHref) {
+      setChosen(found.find((r) => !shown.includes(r))?.href ?? "");
+      raiseLimit();
+    } else if (result) {
       setText("");
       navigate(result.href);
       document.getElementById("main")?.focus({ preventScroll: true });

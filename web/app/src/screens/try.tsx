@@ -1,14 +1,14 @@
 // Evaluates flags for a typed context, and explains which rule matched.
 import { signal } from "@preact/signals";
 import { Fragment } from "preact";
-import { useEffect, useLayoutEffect, useMemo, useState } from "preact/hooks";
+import { useCallback, useEffect, useLayoutEffect, useMemo, useState } from "preact/hooks";
 import { api } from "../api";
 import type { EvaluationJson, ExplainClauseJson, ExplainStepJson, ForecastJson } from "../api/hoist/v1/evaluation_pb";
 import type { ClauseJson, FlagJson, FlagStateJson } from "../api/hoist/v1/flag_pb";
 import type { SegmentJson } from "../api/hoist/v1/segment_pb";
 import { navigate, href, query, screen } from "../address";
 import { attributesOf, describeReason, clausesOf, type Context, contextOf, missingAttributes, parseContext } from "../context";
-import { valueText } from "../served";
+import { listSegments } from "../mentions";
 import { formatInstant } from "../local-time";
 import { CodeText, Variant } from "../parts/basics";
 import { errorText, toast } from "../parts/dialog";
@@ -19,6 +19,7 @@ import { TimeField } from "../parts/time-field";
 import { environment, flags, currentEnv } from "../store";
 import { useReportedTypes } from "../suggestions";
 import { Cause } from "./timeline";
+import { ResultsByFlag } from "./try-results";
 
 /** The typed context. It is kept across screens. */
 export const typedContext = signal<Record<string, string>>({ targetingKey: "" });
@@ -78,13 +79,12 @@ function CopyLink() {
 /** useSegments loads the environment's segments if a flag uses one, because their rules read attributes too. */
 function useSegments(flags: FlagJson[]): SegmentJson[] {
   const [segments, setSegments] = useState<SegmentJson[]>([]);
-  const wanted = flags.some((f) => clausesOf(f, []).some((c) => c.operator === "segment"));
+  const wanted = useMemo(() => flags.some((f) => clausesOf(f, []).some((c) => c.operator === "segment")), [flags]);
   useEffect(() => {
     let stale = false;
     if (wanted) {
-      void api
-        .read("SegmentService/List", { environment: currentEnv(), pageSize: 1000 })
-        .then((answer) => !stale && setSegments((answer.segments ?? []).flatMap((s) => s.state?.segment ?? [])))
+      void listSegments(currentEnv(), "")
+        .then((all) => !stale && setSegments(all))
         .catch(() => undefined); // the banner reports connection errors
     }
     return () => {
@@ -101,7 +101,7 @@ function useEvaluation<Answer>(flags: FlagJson[], about: string, ask: (context: 
   const [evaluated, setEvaluated] = useState<Context>({});
   useLayoutEffect(readLinkedContext, []);
   const segments = useSegments(flags);
-  const clauses = flags.flatMap((f) => clausesOf(f, segments));
+  const clauses = useMemo(() => flags.flatMap((f) => clausesOf(f, segments)), [flags, segments]);
   const typed = typedContext.value;
   const typesOf = useReportedTypes();
   const json = jsonContext.value;
@@ -134,7 +134,10 @@ function useEvaluation<Answer>(flags: FlagJson[], about: string, ask: (context: 
       clearTimeout(timer);
     };
   }, [about, currentEnv(), environment.value?.revision, typed, json, segments, Object.keys(typed).map(typesOf).join(" ")]);
-  const missingNames = (result: EvaluationJson, flag: FlagJson) => listNames(missingAttributes(result, flag, segments, evaluated));
+  const missingNames = useCallback(
+    (result: EvaluationJson, flag: FlagJson) => listNames(missingAttributes(result, flag, segments, evaluated)),
+    [segments, evaluated],
+  );
   return { answer, error, clauses, missingNames };
 }
 
@@ -219,12 +222,13 @@ function describeMismatch(c: ExplainClauseJson): string {
 function ContextForm({ clauses }: { clauses: ClauseJson[] }) {
   const json = jsonContext.value;
   const typed = contextOf(typedContext.value, clauses, useReportedTypes());
+  const names = useMemo(() => attributesOf(clauses), [clauses]);
   const toggle = () =>
     editContext(typedContext.value, json !== undefined ? undefined : Object.keys(typed).length > 0 ? JSON.stringify(typed, null, 2) : "");
   return (
     <>
       {json === undefined ? (
-        <Attributes names={attributesOf(clauses)} />
+        <Attributes names={names} />
       ) : (
         <div class="code-field">
           <TextField
@@ -342,9 +346,6 @@ export function TryPanel({
   );
 }
 
-/** The maximum number of flags to list. */
-const maxFlags = 200;
-
 /** Try evaluates all flags for one user. */
 export function Try() {
   const env = currentEnv();
@@ -353,8 +354,14 @@ export function Try() {
   const { answer, error, clauses, missingNames } = useEvaluation(all, "", (context) =>
     api.read("EvaluationService/EvaluateAll", { environment: env, context }),
   );
-  const text = query.value.get("find") ?? "";
-  const found = (answer?.evaluations ?? []).filter((e) => e.key?.toLowerCase().includes(text.trim().toLowerCase()));
+  // The element is reused, so that typing in the context does not render the results again before they change.
+  const results = useMemo(
+    () =>
+      answer && (
+        <ResultsByFlag evaluations={answer.evaluations ?? []} states={known} missingNames={missingNames} user={evaluatedKey.value} />
+      ),
+    [answer, known, missingNames],
+  );
   return (
     <>
       <div class="title">
@@ -371,50 +378,7 @@ export function Try() {
           </div>
           <ContextForm clauses={clauses} />
         </aside>
-        {answer ? (
-          <section class="stack" aria-label="Flags">
-            <input
-              id="filter"
-              type="search"
-              aria-label="Filter flags"
-              placeholder="Flag key"
-              value={text}
-              onInput={(e) => navigate(href({ find: e.currentTarget.value || undefined }), true)}
-            />
-            <table class="table wraps results-by-flag">
-              <thead>
-                <tr>
-                  <th scope="col">Flag</th>
-                  <th scope="col">Result</th>
-                  <th scope="col">Reason</th>
-                </tr>
-              </thead>
-              <tbody>
-                {found.slice(0, maxFlags).map((e) => {
-                  const flag = known?.get(e.key ?? "")?.flag ?? {};
-                  const missing = missingNames(e, flag);
-                  return (
-                    <tr key={e.key}>
-                      <th scope="row">
-                        <a href={screen({ flag: e.key })}>{e.key}</a>
-                      </th>
-                      <td>
-                        <Variant name={flag.kind === "config" ? valueText(e.value) || '""' : e.variant} />
-                        {missing && ` without ${missing}`}
-                      </td>
-                      <td class="muted">{describeReason(e, flag, evaluatedKey.value)}</td>
-                    </tr>
-                  );
-                })}
-              </tbody>
-            </table>
-            {found.length > maxFlags && (
-              <p class="small muted">
-                These are the first {maxFlags} of {found.length.toLocaleString("en")}. Type a part of a key to find the others.
-              </p>
-            )}
-          </section>
-        ) : (
+        {results ?? (
           <div class="empty">
             <h2>{error ? "Evaluation failed" : "No user entered"}</h2>
             <p class="muted">{error || "Enter the key that your application uses to identify the user."}</p>

@@ -1,14 +1,17 @@
-// The dialogs that switch, tag and promote the selected flags of the flag list.
+// The dialogs that switch, tag, transfer and promote the selected flags of the flag list.
 import { signal } from "@preact/signals";
-import type { ProblemJson } from "../api/hoist/v1/common_pb";
+import type { ProblemJson, ReceiptJson } from "../api/hoist/v1/common_pb";
 import { screen } from "../address";
 import { without } from "../draft";
+import { countValues, rowsOf } from "../flag-rows";
 import { counted } from "../format";
 import { policyOf } from "../inbox";
+import { setOwner } from "../owner-save";
 import { Fact } from "../parts/basics";
 import { errorText, openDialog, toast } from "../parts/dialog";
-import { ErrorMessage, ListField } from "../parts/fields";
+import { ErrorMessage, ListField, TextField } from "../parts/fields";
 import { EnvironmentChoice, type Outcomes, succeeded, summarizeOutcomes, writeInEach } from "../parts/outcomes";
+import { PagedNames } from "../parts/paged";
 import { type Later, startOf, WhenField } from "../parts/when-field";
 import { whyNotAllowed } from "../permissions";
 import { targetsOf } from "../promotion-paths";
@@ -93,10 +96,8 @@ export function switchFlags(env: string, selected: string[], enabled: boolean, d
   });
 }
 
-/** editTags adds and removes tags. Each environment gets one atomic write, or one change request. */
-export function editTags(current: string, keys: string[], done: () => void): void {
-  const add = signal<string[]>([]);
-  const remove = signal<string[]>([]);
+/** createEnvironmentChoice returns the part of a dialog that repeats an edit of the flags in the environments that the user selects. */
+function createEnvironmentChoice(current: string, keys: string[]) {
   const selected = signal([current]);
   const outcomes = signal<Outcomes>(new Map());
   const unavailable = (env: string) => {
@@ -107,9 +108,91 @@ export function editTags(current: string, keys: string[], done: () => void): voi
         ? "Not defined"
         : found.map((flag) => whyNotAllowed("flag.put", env, flag)).find(Boolean);
   };
-  const options = () => environments.value.map(({ key: env = "" }) => ({ env, unavailable: unavailable(env) }));
   const targets = () => selected.value.filter((env) => !unavailable(env));
-  const existingTags = () => [...new Set(targets().flatMap((env) => flagsIn(env, keys).flatMap((f) => f.tags ?? [])))].sort();
+  return {
+    targets,
+    render: () => (
+      <>
+        <EnvironmentChoice
+          options={environments.value.map(({ key: env = "" }) => ({ env, unavailable: unavailable(env) }))}
+          selected={selected.value}
+          change={(envs) => (selected.value = envs)}
+          outcomes={outcomes.value}
+          done="Saved"
+        />
+        {targets().some((env) => flagsIn(env, keys).length < keys.length) && (
+          <p class="small muted">Some of the flags are not defined in every selected environment. They are skipped there.</p>
+        )}
+      </>
+    ),
+    /** save calls edit with the flags that each selected environment has, and reports the outcomes after the phrase done. */
+    async save(done: string, edit: (env: string, keys: string[]) => Promise<ReceiptJson | undefined>): Promise<void> {
+      if (targets().length === 0 && ![...outcomes.value.values()].some(succeeded)) {
+        throw new Error("Select at least one environment.");
+      }
+      await writeInEach(targets(), outcomes, (env) =>
+        edit(
+          env,
+          flagsIn(env, keys).map((f) => f.key ?? ""),
+        ),
+      );
+      toast.value = { text: summarizeOutcomes(done, outcomes.value) };
+    },
+  };
+}
+
+/** changeOwner gives the flags one owner. Each environment that needs approval gets one change request. */
+export function changeOwner(current: string, keys: string[], done: () => void): void {
+  const typed = signal("");
+  const reason = signal("");
+  const choice = createEnvironmentChoice(current, keys);
+  const owners = countValues(rowsOf(flags.value, [current]), (f) => (f.owner ? [f.owner] : []));
+  const requests = new Map<string, string>();
+  openDialog({
+    title: `Change the owner of ${counted(keys.length, "flag")}`,
+    text: listKeys(keys),
+    wide: true,
+    more: () => (
+      <>
+        <div class="field">
+          <label for="new-owner">New owner</label>
+          <input
+            id="new-owner"
+            list="known-owners"
+            autofocus
+            required
+            autocomplete="off"
+            value={typed.value}
+            onInput={(e) => (typed.value = e.currentTarget.value)}
+          />
+          <datalist id="known-owners">
+            {owners.map(([owner]) => (
+              <option key={owner} value={owner} />
+            ))}
+          </datalist>
+        </div>
+        <TextField id="owner-reason" label="Reason" value={reason.value} change={(text) => (reason.value = text)} />
+        {choice.render()}
+      </>
+    ),
+    action: "Save",
+    act: async () => {
+      const owner = typed.value.trim(); // scopes compare owners exactly
+      if (!owner) {
+        throw new Error("Enter the new owner.");
+      }
+      await choice.save("Owner changed", (env, found) => setOwner({ env, keys: found, owner, comment: reason.value.trim() }, requests));
+      done();
+    },
+  });
+}
+
+/** editTags adds and removes tags. Each environment gets one atomic write, or one change request. */
+export function editTags(current: string, keys: string[], done: () => void): void {
+  const add = signal<string[]>([]);
+  const remove = signal<string[]>([]);
+  const choice = createEnvironmentChoice(current, keys);
+  const existingTags = () => [...new Set(choice.targets().flatMap((env) => flagsIn(env, keys).flatMap((f) => f.tags ?? [])))].sort();
   const subject = counted(keys.length, "flag");
   openDialog({
     title: `Edit the tags of ${subject}`,
@@ -135,31 +218,19 @@ export function editTags(current: string, keys: string[], done: () => void): voi
             ))}
           </fieldset>
         )}
-        <EnvironmentChoice
-          options={options()}
-          selected={selected.value}
-          change={(envs) => (selected.value = envs)}
-          outcomes={outcomes.value}
-          done="Saved"
-        />
-        {targets().some((env) => flagsIn(env, keys).length < keys.length) && (
-          <p class="small muted">Some of the flags are not defined in every selected environment. They are skipped there.</p>
-        )}
+        {choice.render()}
       </>
     ),
     action: "Save",
     act: async () => {
       if (add.value.length + remove.value.length === 0) {
         throw new Error("Enter a tag to add, or choose one to remove.");
-      } else if (targets().length === 0 && ![...outcomes.value.values()].some(succeeded)) {
-        throw new Error("Select at least one environment.");
       }
-      await writeInEach(targets(), outcomes, async (env) => {
-        const request = { environment: env, keys: flagsIn(env, keys).map((f) => f.key ?? ""), add: add.value, remove: remove.value };
+      await choice.save("Tags saved", async (environment, found) => {
+        const request = { environment, keys: found, add: add.value, remove: remove.value };
         return (await write("FlagService/EditTags", request, `Edit the tags of ${subject}`)).receipt;
       });
       done();
-      toast.value = { text: summarizeOutcomes("Tags saved", outcomes.value) };
     },
   });
 }
@@ -211,7 +282,7 @@ export function promoteFlags(source: string, keys: string[], done: () => void, p
         {skipped.length > 0 && (
           <ul class="facts">
             <Fact icon="minus">
-              Skipped, because {source} has no change to promote: {listKeys(skipped)}
+              Skipped, because {source} has no change to promote: <PagedNames names={skipped} pageSize={5} />
             </Fact>
           </ul>
         )}

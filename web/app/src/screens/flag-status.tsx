@@ -1,7 +1,5 @@
 // The status of a flag in each environment, and what overrides or is about to change it.
 import { api } from "../api";
-import type { ChangeJson } from "../api/hoist/v1/change_pb";
-import type { PromotionJson } from "../api/hoist/v1/promotion_pb";
 import type { FlagStateJson } from "../api/hoist/v1/flag_pb";
 import { href, screen } from "../address";
 import { useLoaded } from "../loaded";
@@ -9,6 +7,7 @@ import { ActionButton } from "../parts/act";
 import { actorName, Icon, When } from "../parts/basics";
 import { LoadState } from "../parts/load-state";
 import { StatusLabel } from "../parts/status-label";
+import { loadSubjects, subjectsOf, versionOf } from "../request-subjects";
 import { rolloutStatus } from "../rollout-text";
 import { ruleName } from "../served";
 import { environments, flags, reviews, rolloutsOf } from "../store";
@@ -16,7 +15,6 @@ import { KilledBy } from "../switch";
 import { removeFlags } from "./flag-removal";
 import { type LoadedTimeline, ServedNow } from "./timeline";
 import { KillDelivery } from "./delivery";
-import { flagOf } from "../change-forms";
 import { experimentOf } from "../flag-rows";
 import { RolloutSummary } from "./rollout-summary";
 
@@ -157,22 +155,6 @@ export function Releases({ env, state }: { env: string; state: FlagStateJson }) 
   );
 }
 
-/** The flags that a change request affects, by its ID and revision. The list of change requests has no items, so each is fetched once. */
-const affectedFlags = new Map<string, { keys: (string | undefined)[]; source?: string }>();
-
-const versionOf = (change: ChangeJson) => `${change.id}@${change.revision}`;
-
-async function loadAffectedFlags(change: ChangeJson): Promise<void> {
-  if (!affectedFlags.has(versionOf(change))) {
-    const { id } = change;
-    const loaded: Pick<PromotionJson, "items" | "sourceEnvironment"> | undefined =
-      change.kind === "promotion"
-        ? (await api.read("PromotionService/Get", { id })).promotion
-        : (await api.read("ChangeService/Get", { id })).change;
-    affectedFlags.set(versionOf(change), { keys: (loaded?.items ?? []).map(flagOf), source: loaded?.sourceEnvironment });
-  }
-}
-
 const statuses: Record<string, string> = {
   APPROVED: "Approved, not yet applied",
   CHANGES_REQUESTED: "Changes requested",
@@ -182,12 +164,12 @@ const statuses: Record<string, string> = {
 /** PendingChanges lists the open change requests and promotions that would change a flag, or that promote it from env. */
 export function PendingChanges({ env, flag, besideTimeline }: { env: string; flag: string; besideTimeline?: boolean }) {
   const open = reviews.value.filter((c) => c.kind === "promotion" || (c.environment === env && c.kind !== "review"));
-  const loaded = useLoaded(() => Promise.all(open.map(loadAffectedFlags)), env, open.map(versionOf).join());
+  const loaded = useLoaded(() => loadSubjects(open), env, open.map(versionOf).join());
   const pending = open.filter((c) => {
-    const affected = affectedFlags.get(versionOf(c));
+    const affected = subjectsOf(c);
     const isInTimeline =
       besideTimeline && c.environment === env && c.writtenFlags?.includes(flag) && c.status === "SCHEDULED" && !c.blockers;
-    return !isInTimeline && affected?.keys.includes(flag) && (c.environment === env || affected.source === env);
+    return !isInTimeline && affected?.flags.includes(flag) && (c.environment === env || affected.source === env);
   });
   return (
     <>

@@ -94,9 +94,12 @@ function Progress({ flag }: { flag: string }) {
 /** The number of characters at the end of a long key that are never cut, because similar keys usually differ there. */
 const keyTail = 10;
 
+/** A longer key might not fit on two lines, so it gets one line and is cut before its tail. */
+const maxWrappedKey = 48;
+
 function KeyLink({ flag }: { flag: string }) {
-  return flag.length <= 2 * keyTail ? (
-    <a href={screen({ flag })} title={flag}>
+  return flag.length <= maxWrappedKey ? (
+    <a class={flag.length > 2 * keyTail ? "long-key" : undefined} href={screen({ flag })} title={flag}>
       {flag}
     </a>
   ) : (
@@ -155,6 +158,24 @@ interface Props {
 
 const maxTags = 2;
 
+/** Two tags are shown only if they have at most this many characters together. */
+const maxTagCharacters = 16;
+
+/** Tags shows the first tags, and counts the others. */
+function Tags({ tags }: { tags: string[] }) {
+  const shown = tags.slice(0, tags.slice(0, maxTags).join("").length > maxTagCharacters ? 1 : maxTags);
+  return (
+    <span class="row-tags" title={tags.join(", ")}>
+      {shown.map((tag) => (
+        <span key={tag} class="tag">
+          {tag}
+        </span>
+      ))}
+      {tags.length > shown.length && <span class="tag more">+{tags.length - shown.length}</span>}
+    </span>
+  );
+}
+
 const lettersOf = (text: string) => text.toLowerCase().replace(/[\s._-]/g, "");
 
 function FlagRow({ row: { key, state }, columns, selected, select, notes }: Props & { row: Row }) {
@@ -177,21 +198,12 @@ function FlagRow({ row: { key, state }, columns, selected, select, notes }: Prop
           <div class="flag-key">
             <KeyLink flag={key} />
             {draftOf(currentEnv(), key) && <span class="badge wait">unsaved</span>}
-            {tags.length > 0 && (
-              <span class="row-tags" title={tags.join(", ")}>
-                {tags.slice(0, maxTags).map((tag) => (
-                  <span key={tag} class="tag">
-                    {tag}
-                  </span>
-                ))}
-                {tags.length > maxTags && <span class="tag more">+{tags.length - maxTags}</span>}
-              </span>
-            )}
           </div>
-          {note && (
-            <span class="muted" title={note}>
-              {note}
-            </span>
+          {(note || tags.length > 0) && (
+            <div class="muted flag-note">
+              {note && <span title={note}>{note}</span>}
+              {tags.length > 0 && <Tags tags={tags} />}
+            </div>
           )}
         </div>
       </th>

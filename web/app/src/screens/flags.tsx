@@ -14,7 +14,7 @@ import { LoadState } from "../parts/load-state";
 import { Skeleton } from "../parts/skeleton";
 import { withStorage } from "../preferences";
 import { targetsOf } from "../promotion-paths";
-import { environment, environments, flags, currentEnv, rollouts } from "../store";
+import { environment, environments, flags, currentEnv, reviews, rollouts } from "../store";
 import { differsBetween, FlagTable } from "./flag-table";
 import { usePreview } from "./effect";
 
@@ -43,11 +43,30 @@ async function flagsMentioning(env: string, key: string, signal: AbortSignal): P
   return new Set(key ? (await (await import("../mentions")).findMentions(env, key, signal)).flags : []);
 }
 
+/** attentionNotes returns, by flag key, why the owner of a flag should look at it. */
+function attentionNotes(env: string): ReadonlyMap<string, string> {
+  const notes = new Map<string, string>();
+  const add = (key = "", note = "") => notes.set(key, notes.has(key) ? `${notes.get(key)}; ${note}` : note);
+  for (const [key, state] of flags.value.get(env) ?? []) {
+    const { kind, text } = statusOf(state);
+    if (kind === "killed" || kind === "rolled-back") {
+      add(key, text);
+    }
+  }
+  rollouts.value.get(env)?.forEach((r) => r.needsHuman && add(r.flag, "Rollout waits for an operator"));
+  reviews.value
+    .filter((c) => c.environment === env && (c.status !== "SCHEDULED" || c.blockers?.length))
+    .forEach((c) => c.writtenFlags?.forEach((key) => add(key, `Open request: ${c.title}`)));
+  return notes;
+}
+
 /** A view filters the list by status. Its rows are undefined until the data that it needs is loaded. */
 interface View {
   name?: string;
   label: string;
   rows: Row[] | undefined;
+  /** Why each flag is in the view, by key. */
+  notes?: ReadonlyMap<string, string>;
 }
 
 /** viewsOf sorts the rows into views. neighbor is the environment that the view Differs compares with. */
@@ -55,11 +74,13 @@ function viewsOf(all: Row[], env: string, neighbor: string | undefined, stale: R
   const here = flags.value.get(env);
   const active = all.filter((r) => here?.has(r.key) && !r.state.flag?.archived);
   const running = rollouts.value.get(env);
+  const attention = attentionNotes(env);
   return [
     { label: "All flags", rows: here && active },
+    { name: "attention", label: "Needs attention", rows: here && running && active.filter((r) => attention.has(r.key)), notes: attention },
     { name: "rolling", label: "Rolling out", rows: here && running && active.filter((r) => running.some((x) => x.flag === r.key)) },
     { name: "killed", label: "Killed", rows: here && active.filter((r) => here.get(r.key)?.killed) },
-    { name: "stale", label: "Stale", rows: here && stale && active.filter((r) => stale.has(r.key)) },
+    { name: "stale", label: "Stale", rows: here && stale && active.filter((r) => stale.has(r.key)), notes: stale },
     {
       name: "differs",
       label: "Differs",
@@ -87,10 +108,10 @@ function sortBy(rows: Row[], sort: string): Row[] {
   );
 }
 
-/** Picker filters by one exact value, which it keeps in the URL parameter name. */
-function Picker({ name, options }: { name: "tag" | "owner"; options: [string, number][] }) {
+/** Picker filters by one exact value, which it keeps in the URL parameter name. It is hidden unless some flag has a value. */
+function Picker({ name, options, isUsed }: { name: "tag" | "owner"; options: [string, number][]; isUsed: boolean }) {
   const value = query.value.get(name) ?? "";
-  return options.length === 0 && !value ? null : (
+  return !isUsed && !value ? null : (
     <select
       aria-label={`Filter by ${name}`}
       value={value}
@@ -125,6 +146,9 @@ function BulkActions({ env, keys, archived, clear }: { env: string; keys: string
         ))}
       <ActionButton verb="flag.put" env={env} onClick={() => onDemand(async () => (await bulk()).editTags(env, keys, clear))}>
         Edit tags
+      </ActionButton>
+      <ActionButton verb="flag.put" env={env} onClick={() => onDemand(async () => (await bulk()).changeOwner(env, keys, clear))}>
+        Change owner
       </ActionButton>
       {!archived && targetsOf(environments.value, env).length > 0 && (
         <button class="btn" type="button" onClick={() => onDemand(async () => (await bulk()).promoteFlags(env, keys, clear))}>
@@ -191,27 +215,30 @@ export function Flags() {
   const neighbor = compared[compared.indexOf(env) - 1] ?? compared[1];
   const stale = useLoaded(() => loadStale(env), env, environment.value?.revision);
   const all = useMemo(() => rowsOf(flags.value, [env, ...names]), [flags.value, env, names.join()]);
-  const views = useMemo(() => viewsOf(all, env, neighbor, stale.data?.notes), [all, neighbor, rollouts.value, stale.data]);
+  const views = useMemo(() => viewsOf(all, env, neighbor, stale.data?.notes), [all, neighbor, rollouts.value, reviews.value, stale.data]);
 
   const [text = "", tag, owner, only, sort = "key"] = ["find", "tag", "owner", "only", "sort"].map(
     (name) => query.value.get(name) || undefined,
   );
   const [filtersOpen, setFiltersOpen] = useState(Boolean(tag || owner || only)); // only a phone folds them
   const view = views.find((v) => v.name === only) ?? views[0];
-  const tags = useMemo(() => countValues(view?.rows ?? [], (f) => f.tags ?? []), [view]);
-  const owners = useMemo(() => countValues(view?.rows ?? [], (f) => (f.owner ? [f.owner] : [])), [view]);
   const mentions = usePreview((abort) => flagsMentioning(env, text.trim(), abort), [env, text.trim()]);
   const mentioning = mentions.pending || !mentions.data?.size ? undefined : mentions.data;
-  const { keys, lines, matchesElsewhere } = useMemo(() => {
+  // Each filter counts the rows that pass all the other filters.
+  const { keys, lines, tags, owners, viewCounts } = useMemo(() => {
     const matches = matcher(text);
-    const fits = (row: Row) => matches(row) || mentioning?.has(row.key);
-    const filter = (rows: Row[] = []) =>
-      rows.filter((r) => fits(r) && (!tag || r.state.flag?.tags?.includes(tag)) && (!owner || r.state.flag?.owner === owner));
-    const rows = sortBy(filter(view?.rows), sort);
+    const fitsText = (row: Row) => matches(row) || mentioning?.has(row.key);
+    const fitsTag = (row: Row) => !tag || row.state.flag?.tags?.includes(tag);
+    const fitsOwner = (row: Row) => !owner || row.state.flag?.owner === owner;
+    const fitsAll = (row: Row) => fitsOwner(row) && fitsTag(row) && fitsText(row);
+    const found = view?.rows?.filter(fitsText) ?? [];
+    const rows = sortBy(found.filter(fitsAll), sort);
     return {
       keys: rows.map((r) => r.key),
       lines: rows,
-      matchesElsewhere: rows.length > 0 || view?.name ? 0 : filter(views.find((v) => v.name === "elsewhere")?.rows).length,
+      tags: countValues(found.filter(fitsOwner), (f) => f.tags ?? []),
+      owners: countValues(found.filter(fitsTag), (f) => (f.owner ? [f.owner] : [])),
+      viewCounts: new Map(views.map((v) => [v.name, v.rows?.filter(fitsAll).length])),
     };
   }, [view, text, tag, owner, sort, mentioning]);
 
@@ -236,19 +263,9 @@ export function Flags() {
       return !(view?.name === "stale" && stale.error) && <Skeleton what="flags" />;
     }
     if (keys.length === 0) {
-      return <NoFlags none={all.length === 0} elsewhere={matchesElsewhere} />;
+      return <NoFlags none={all.length === 0} elsewhere={view?.name ? 0 : (viewCounts.get("elsewhere") ?? 0)} />;
     }
-    return (
-      <FlagTable
-        lines={lines}
-        keys={keys}
-        columns={columns}
-        sort={sort}
-        selected={selected}
-        select={select}
-        notes={view?.name === "stale" ? stale.data?.notes : undefined}
-      />
-    );
+    return <FlagTable lines={lines} keys={keys} columns={columns} sort={sort} selected={selected} select={select} notes={view?.notes} />;
   };
   return (
     <>
@@ -297,12 +314,12 @@ export function Flags() {
               .map((v) => (
                 <option key={v.label} value={v.name ?? ""}>
                   {v.label}
-                  {v.rows && ` (${v.rows.length.toLocaleString("en")})`}
+                  {v.rows && ` (${viewCounts.get(v.name)?.toLocaleString("en")})`}
                 </option>
               ))}
           </select>
-          <Picker name="tag" options={tags} />
-          <Picker name="owner" options={owners} />
+          <Picker name="tag" options={tags} isUsed={all.some((r) => r.state.flag?.tags?.length)} />
+          <Picker name="owner" options={owners} isUsed={all.some((r) => r.state.flag?.owner)} />
           {names.length > 1 && (
             <button
               class="btn square choose-columns"
@@ -317,7 +334,16 @@ export function Flags() {
         </div>
         {view?.name === "differs" && neighbor && (
           <p class="muted small">
-            Flags whose targeting or status differs between {env} and {neighbor}
+            Flags whose targeting or status differs between {env} and {neighbor}. A flag can also differ through its segments:{" "}
+            <a
+              href={screen({
+                at: "pipeline",
+                ...(names.indexOf(neighbor) < names.indexOf(env) ? { from: neighbor, env } : { from: env, env: neighbor }),
+              })}
+            >
+              compare flags and segments
+            </a>
+            .
           </p>
         )}
         {picked.length > 0 && (

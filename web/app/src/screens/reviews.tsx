@@ -1,20 +1,24 @@
 // The inbox, and the list of change requests and promotions.
 import type { ComponentChildren } from "preact";
-import { useState } from "preact/hooks";
+import { useMemo } from "preact/hooks";
 import { api } from "../api";
 import type { ChangeJson } from "../api/hoist/v1/change_pb";
 import type { ActorJson } from "../api/hoist/v1/common_pb";
 import type { GuardJson } from "../api/hoist/v1/guard_pb";
 import type { RolloutJson } from "../api/hoist/v1/rollout_pb";
 import type { ScheduleJson } from "../api/hoist/v1/schedule_pb";
-import { href, query, screen } from "../address";
+import { href, query, screen, setParameter } from "../address";
+import { countValues, rowsOf } from "../flag-rows";
 import { inboxError, isMine, waitingGuards, waitingRequests, waitingRollouts, waitingSchedules } from "../inbox";
 import { useLoaded } from "../loaded";
+import { readAllPages } from "../pages";
 import { actorName, When } from "../parts/basics";
 import { ErrorMessage } from "../parts/fields";
 import { LoadState } from "../parts/load-state";
+import { usePaged } from "../parts/paged";
 import { ScreenTabs } from "../parts/screen-tabs";
 import { describeSchedule } from "../planned";
+import { loadSubjects, subjectsOf, versionOf } from "../request-subjects";
 import {
   allows,
   failingAndLive,
@@ -28,7 +32,7 @@ import {
 } from "../review-status";
 import { awaitsApproval } from "../rollout-steps";
 import { rolloutStatus } from "../rollout-text";
-import { latestRevision, reviews, self } from "../store";
+import { flags, latestRevision, reviews, self } from "../store";
 import { guardOutcome, guardSubject, isCritical } from "./guards";
 
 export function StatusBadge({ change }: { change: ChangeJson }) {
@@ -55,6 +59,9 @@ interface Row {
   author?: ActorJson;
   at?: string;
   status: ComponentChildren;
+  request?: ChangeJson;
+  /** The flags that the row is about, unless it is a request. */
+  flags?: string[];
 }
 
 const requestRow = (c: ChangeJson): Row => ({
@@ -62,6 +69,7 @@ const requestRow = (c: ChangeJson): Row => ({
   title: c.title || "Untitled change request",
   reason: c.notes === c.title ? undefined : c.notes,
   tag: needsApproval(c) && isRequestedReviewer(c, self.value) ? "Requested from you" : undefined,
+  request: c,
   env: c.environment,
   author: c.author,
   at: c.createdAt,
@@ -80,6 +88,7 @@ const requestRow = (c: ChangeJson): Row => ({
 const rolloutRow = (r: RolloutJson): Row => ({
   href: screen({ rollout: r.id, env: r.environment }),
   title: `Rollout of ${r.flag}`,
+  flags: [r.flag ?? ""],
   env: r.environment,
   author: r.by,
   at: r.endedAt ?? r.since,
@@ -94,6 +103,7 @@ const rolloutRow = (r: RolloutJson): Row => ({
 const scheduleRow = (s: ScheduleJson): Row => ({
   href: screen({ flag: s.flag, env: s.environment }),
   title: `Schedule of ${s.flag}: ${describeSchedule(s)}`,
+  flags: [s.flag ?? ""],
   env: s.environment,
   author: s.createdBy,
   at: s.start,
@@ -103,16 +113,53 @@ const scheduleRow = (s: ScheduleJson): Row => ({
 const guardRow = (g: GuardJson): Row => ({
   href: screen({ guard: g.id, env: g.environment }),
   title: `Guarded write of ${guardSubject(g)}`,
+  flags: g.objects?.flatMap((object) => /^(?:flag|config)\/(.*)/.exec(object)?.[1] ?? []),
   env: g.environment,
   author: g.author,
   at: g.endedAt,
   status: <span class={isCritical(g) ? "badge harm" : "badge wait"}>{guardOutcome(g)}</span>,
 });
 
-const pageSize = 20;
+/** belongsTo reports whether an owner has a flag or segment that a row is about. A transfer belongs to both of its owners. */
+function belongsTo(owner: string, row: Row): boolean {
+  const subjects = row.request && subjectsOf(row.request);
+  const states = flags.value.get(row.env ?? "");
+  return Boolean(subjects?.owners.includes(owner) || (subjects ?? row).flags?.some((key) => states?.get(key)?.flag?.owner === owner));
+}
+
+/** useOwnerFilter returns the filter for the chosen owner. Until isReady, the filter may drop requests whose items are not loaded. */
+function useOwnerFilter(rows: Row[]) {
+  const owner = query.value.get("owner");
+  const requests = owner ? rows.flatMap((row) => row.request ?? []) : [];
+  const loaded = useLoaded(() => loadSubjects(requests), "", requests.map(versionOf).join());
+  const isReady = requests.every(subjectsOf) && (!owner || rows.every((row) => flags.value.has(row.env ?? "") || row.request));
+  return {
+    isReady,
+    filter: (list: Row[]) => (owner ? list.filter((row) => belongsTo(owner, row)) : list),
+    loadState: !isReady && <LoadState of={{ ...loaded, data: undefined }} what="the owners" />,
+  };
+}
+
+const forOwner = () => (query.value.get("owner") ? ` for ${query.value.get("owner")}` : "");
+
+function OwnerPicker() {
+  const owner = query.value.get("owner") ?? "";
+  const owners = useMemo(() => {
+    const rows = [...flags.value.keys()].flatMap((env) => rowsOf(flags.value, [env]));
+    return countValues(rows, (flag) => (flag.owner ? [flag.owner] : [])).map(([name]) => name);
+  }, [flags.value]);
+  return owners.length === 0 && !owner ? null : (
+    <select aria-label="Filter by owner" value={owner} onChange={(e) => setParameter("owner")(e.currentTarget.value)}>
+      <option value="">All owners</option>
+      {[...new Set([...owners, owner])].filter(Boolean).map((name) => (
+        <option key={name}>{name}</option>
+      ))}
+    </select>
+  );
+}
 
 function Table({ rows, label }: { rows: Row[]; label: string }) {
-  const [limit, setLimit] = useState(pageSize);
+  const { shown, showMore } = usePaged(rows, 20);
   return (
     <>
       <table class="table review-list" aria-label={label}>
@@ -129,7 +176,7 @@ function Table({ rows, label }: { rows: Row[]; label: string }) {
           </tr>
         </thead>
         <tbody>
-          {rows.slice(0, limit).map((row) => (
+          {shown.map((row) => (
             <tr key={`${row.href} ${row.title} ${row.at}`}>
               <th scope="row" class="why">
                 <a href={row.href}>{row.title}</a> {row.tag && <span class="tag">{row.tag}</span>}
@@ -150,13 +197,7 @@ function Table({ rows, label }: { rows: Row[]; label: string }) {
           ))}
         </tbody>
       </table>
-      {rows.length > limit && (
-        <div class="btns">
-          <button class="btn" type="button" onClick={() => setLimit(limit + 5 * pageSize)}>
-            Show more ({rows.length - limit} not shown)
-          </button>
-        </div>
-      )}
+      {showMore}
     </>
   );
 }
@@ -164,14 +205,28 @@ function Table({ rows, label }: { rows: Row[]; label: string }) {
 export const ReviewTable = ({ list, label }: { list: ChangeJson[]; label: string }) => <Table rows={list.map(requestRow)} label={label} />;
 
 async function loadClosed(): Promise<ChangeJson[]> {
-  const [{ changes = [] }, { promotions = [] }] = await Promise.all([
+  const [{ changes = [] }, pages] = await Promise.all([
     api.read("ChangeService/List", {}),
-    api.read("PromotionService/List", { pageSize: 100 }),
+    readAllPages((pageToken) => api.read("PromotionService/List", { pageSize: 1000, pageToken })),
   ]);
+  const promotions = pages.flatMap((page) => page.promotions ?? []);
   const isClosed = (c: ChangeJson) => !allows(c, "cancel") && !allows(c, "approve");
   return [...changes.map(withTitle), ...promotions.map(promotionAsChange)]
     .filter(isClosed)
     .sort((a, b) => Date.parse(b.createdAt ?? "") - Date.parse(a.createdAt ?? ""));
+}
+
+/** OwnedRequests lists the requests of the chosen owner, or all requests if none is chosen. */
+function OwnedRequests({ list, label, empty }: { list: ChangeJson[]; label: string; empty: ComponentChildren }) {
+  const all = list.map(requestRow);
+  const { isReady, filter, loadState } = useOwnerFilter(all);
+  const rows = filter(all);
+  return (
+    <>
+      {loadState}
+      {rows.length > 0 ? <Table rows={rows} label={label} /> : isReady && empty}
+    </>
+  );
 }
 
 function Closed() {
@@ -179,8 +234,7 @@ function Closed() {
   return (
     <>
       <LoadState of={closed} what="closed reviews" />
-      {closed.data &&
-        (closed.data.length > 0 ? <ReviewTable list={closed.data} label="Closed" /> : <p class="muted">No closed reviews.</p>)}
+      {closed.data && <OwnedRequests list={closed.data} label="Closed" empty={<p class="muted">No closed reviews{forOwner()}.</p>} />}
     </>
   );
 }
@@ -188,7 +242,10 @@ function Closed() {
 function Empty({ title }: { title: string }) {
   return (
     <div class="empty">
-      <h2>{title}</h2>
+      <h2>
+        {title}
+        {forOwner()}
+      </h2>
       <p class="muted">Saving in a protected environment opens a change request. It appears here for its approvers.</p>
     </div>
   );
@@ -202,14 +259,17 @@ function Open() {
     ...waitingGuards.value.map(guardRow),
   ];
   const others = reviews.value.filter((c) => !waitingRequests.value.includes(c)).map(requestRow);
+  const { isReady, filter, loadState } = useOwnerFilter([...waiting, ...others]);
+  const ownWaiting = filter(waiting);
   const sections = [
-    { label: "Waiting for you", rows: waiting },
-    { label: waiting.length > 0 ? "Other open requests" : "Open requests", rows: others },
+    { label: "Waiting for you", rows: ownWaiting },
+    { label: ownWaiting.length > 0 ? "Other open requests" : "Open requests", rows: filter(others) },
   ].filter(({ rows }) => rows.length > 0);
   return (
     <div class="stack wide">
       <ErrorMessage text={inboxError.value && `This list may be incomplete: ${inboxError.value}`} />
-      {sections.length === 0 && <Empty title="No open reviews" />}
+      {loadState}
+      {isReady && sections.length === 0 && <Empty title="No open reviews" />}
       {sections.map(({ label, rows }) => (
         <section key={label} class="stack">
           <h2>
@@ -223,8 +283,7 @@ function Open() {
 }
 
 function Mine() {
-  const list = reviews.value.filter(isMine);
-  return list.length > 0 ? <ReviewTable list={list} label="Opened by me" /> : <Empty title="You have no open requests" />;
+  return <OwnedRequests list={reviews.value.filter(isMine)} label="Opened by me" empty={<Empty title="You have no open requests" />} />;
 }
 
 const views = [
@@ -245,7 +304,7 @@ export function Reviews() {
       </div>
       <ScreenTabs />
       <div class="stack">
-        <div class="filters">
+        <div class="filters review-filters">
           <nav class="seg" aria-label="Filter">
             {views.map((v) => (
               <a key={v.label} href={href({ show: v.name })} aria-current={v === view ? "true" : undefined}>
@@ -253,6 +312,7 @@ export function Reviews() {
               </a>
             ))}
           </nav>
+          <OwnerPicker />
         </div>
         <view.View />
       </div>

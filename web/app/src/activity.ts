@@ -3,6 +3,9 @@ import type { AuditRowJson } from "./api/hoist/v1/audit_pb";
 import type { FlagStateJson } from "./api/hoist/v1/flag_pb";
 import type { RolloutJson } from "./api/hoist/v1/rollout_pb";
 
+/** isBefore reports whether an instant precedes the end of a range, which is exclusive. Every instant precedes a missing end. */
+export const isBefore = (at: string | undefined, until: string | undefined) => !until || Date.parse(at ?? "") < Date.parse(until);
+
 /** A flag or segment with its events, newest first. */
 export interface ObjectEvents {
   target: string;
@@ -77,7 +80,7 @@ const rolloutVerbs: Record<string, string> = {
  * eventsFromState stands in for the audit log if the token cannot read it. It covers the last write of each flag, its kill or experiment,
  * and the last transition of each rollout. Schedules are left out, because the override of one that has ended may still be stored.
  */
-export function eventsFromState(states: FlagStateJson[], rollouts: RolloutJson[], since: string): AuditRowJson[] {
+export function eventsFromState(states: FlagStateJson[], rollouts: RolloutJson[], since: string, until?: string): AuditRowJson[] {
   const ofFlags = states.flatMap(({ flag, revision, createdRevision, updatedAt, updatedBy, origin, exposures = [] }): AuditRowJson[] => {
     const target = `flag/${flag?.key}`;
     const overrides = exposures.flatMap(({ owner = "", at, by, reason, revision: written }) => {
@@ -105,6 +108,6 @@ export function eventsFromState(states: FlagStateJson[], rollouts: RolloutJson[]
     revision: r.revision,
   }));
   return [...ofRollouts, ...ofFlags]
-    .filter((e) => Date.parse(e.at ?? "") >= Date.parse(since))
+    .filter((e) => Date.parse(e.at ?? "") >= Date.parse(since) && isBefore(e.at, until))
     .sort((a, b) => Number(b.revision) - Number(a.revision));
 }

@@ -1,7 +1,6 @@
 // The timeline of Activity: one row for each flag and segment that changed in the range, newest first.
-import { useState } from "preact/hooks";
-import { eventsFromState, foldBulkWrites, groupEvents, type ObjectEvents, reversalOf } from "../activity";
-import { query } from "../address";
+import { eventsFromState, foldBulkWrites, groupEvents, isBefore, type ObjectEvents, reversalOf } from "../activity";
+import { href, query } from "../address";
 import { api } from "../api";
 import type { AuditRowJson } from "../api/hoist/v1/audit_pb";
 import type { DiffRevertResponseJson } from "../api/hoist/v1/history_pb";
@@ -11,6 +10,7 @@ import { useLoaded } from "../loaded";
 import { actorName, CodeText, Icon, When } from "../parts/basics";
 import { Disclosure } from "../parts/disclosure";
 import { LoadState } from "../parts/load-state";
+import { usePaged } from "../parts/paged";
 import { missingRole } from "../permissions";
 import { flags, latestRevision } from "../store";
 import { loadEvents, loadVersions, type ObjectRef, parseTarget } from "../versions";
@@ -25,11 +25,20 @@ const maxEvents = 3000;
 /** Periodic reports, which change nothing that users get. */
 const reportVerbs = new Set(["experiment.outcomes", "environment.budget-measured", "route.report"]);
 
-/** loadRange returns the events since a time, newest first, with the rollouts and guards that explain them and the flag of each. */
-async function loadRange(env: string, since: string) {
+/**
+ * endOfEarlierRange returns the end of the range that has the events beyond maxEvents, or undefined if there are none. It skips the rest of
+ * a write that fills the list by itself, because no range can split a write.
+ */
+function endOfEarlierRange(events: AuditRowJson[]): string | undefined {
+  const at = events[maxEvents]?.at;
+  return at && (at === events[0]?.at ? at : new Date(Date.parse(at) + 1).toISOString());
+}
+
+/** loadRange returns the events of a range, newest first, with the rollouts and guards that explain them and the flag of each. */
+async function loadRange(env: string, since: string, until: string | undefined) {
   const environment = env;
   const [events, { rollouts = [] }, { guards = [] }, { experiments = [] }] = await Promise.all([
-    missingRole("audit.read") ? [] : loadEvents({ environment, since }, maxEvents + 1),
+    missingRole("audit.read") ? [] : loadEvents({ environment, since, until }, maxEvents + 1),
     api.read("RolloutService/List", { environment }),
     api.read("GuardService/List", { environment }),
     api.read("ExperimentService/List", { environment }),
@@ -40,7 +49,8 @@ async function loadRange(env: string, since: string) {
   guards.forEach((g) => g.objectCount === 1 && owners.set(`guard/${g.id}`, g.objects?.[0] ?? ""));
   return {
     events: events.slice(0, maxEvents).filter((e) => !reportVerbs.has(e.verb ?? "")),
-    truncated: events.length > maxEvents,
+    earlierUntil: endOfEarlierRange(events),
+    until,
     owners,
     rollouts,
     guards,
@@ -65,9 +75,9 @@ function changeFromEvents(events: AuditRowJson[]): DefinitionChange | undefined 
  * summaryOf returns the server's sentence about the rollout or guard behind an event. It describes the present, so it fits only their last
  * event.
  */
-function summaryOf({ rollouts, guards }: Range, events: AuditRowJson[]): string | undefined {
+function summaryOf({ rollouts, guards, until }: Range, events: AuditRowJson[]): string | undefined {
   const latest = events.filter((e) => e.revision === events[0]?.revision);
-  const rollout = rollouts.find((r) => latest.some((e) => e.target === `rollout/${r.id}`));
+  const rollout = rollouts.find((r) => isBefore(r.endedAt, until) && latest.some((e) => e.target === `rollout/${r.id}`));
   return (rollout ?? guards.find((g) => g.endRevision && g.endRevision === events[0]?.revision))?.summary;
 }
 
@@ -92,6 +102,7 @@ function ObjectRow({ env, range, plan, planPending, target, events, index }: Row
   const object: ObjectRef = { kind: definitionKind(kind) ?? "flag", env, key };
   const skipped = plan?.notes?.find((n) => n.kind === "skipped" && n.object === kind && n.key === key);
   const change = definitionChange(plan, object) ?? (planPending || (plan && !skipped) ? undefined : changeFromEvents(events));
+  const endRevision = range.until && events[0]?.revision;
   const reversal = reversalOf(events);
   const latest =
     reversal?.event ?? events.find((e) => e.revision === events[0]?.revision && !e.verb?.startsWith("guard.start")) ?? events[0];
@@ -102,11 +113,11 @@ function ObjectRow({ env, range, plan, planPending, target, events, index }: Row
     <ChangedObject
       object={object}
       at={latest?.at}
-      change={change}
+      change={change && { ...change, endRevision }}
       details={events.length > 0 && (() => <EventList events={events} />)}
       count={events.length}
       reversal={Boolean(reversal)}
-      undoable={!reversal && latest?.before && events.filter(writesDefinition).length > 1 ? latest : undefined}
+      undoable={!range.until && !reversal && latest?.before && events.filter(writesDefinition).length > 1 ? latest : undefined}
     >
       {latest ? (
         <>
@@ -161,27 +172,19 @@ function BulkRow({ objects, ...props }: RowProps & { objects: ObjectEvents[] }) 
 }
 
 function Rows({ rows, ...props }: RowProps & { rows: ObjectEvents[][] }) {
-  const [limit, setLimit] = useState(25);
+  const { shown, showMore } = usePaged(rows, 25);
   return (
     <ol class="timeline activity">
-      {rows
-        .slice(0, limit)
-        .map(
-          ([first, ...rest], i) =>
-            first &&
-            (rest.length > 0 ? (
-              <BulkRow key={`write ${first.events[0]?.revision}`} {...props} objects={[first, ...rest]} />
-            ) : (
-              <ObjectRow key={first.target} {...props} {...first} index={i} />
-            )),
-        )}
-      {rows.length > limit && (
-        <li class="plain">
-          <button class="link" type="button" onClick={() => setLimit(limit * 4)}>
-            Show more ({(rows.length - limit).toLocaleString("en")} not shown)
-          </button>
-        </li>
+      {shown.map(
+        ([first, ...rest], i) =>
+          first &&
+          (rest.length > 0 ? (
+            <BulkRow key={`write ${first.events[0]?.revision}`} {...props} objects={[first, ...rest]} />
+          ) : (
+            <ObjectRow key={first.target} {...props} {...first} index={i} />
+          )),
       )}
+      {showMore && <li class="plain">{showMore}</li>}
     </ol>
   );
 }
@@ -189,22 +192,24 @@ function Rows({ rows, ...props }: RowProps & { rows: ObjectEvents[][] }) {
 export function AllChanges({
   env,
   since,
+  until,
   plan,
   planPending,
 }: {
   env: string;
   since: string;
+  until: string | undefined;
   plan?: DiffRevertResponseJson;
   planPending: boolean;
 }) {
-  const loaded = useLoaded(() => loadRange(env, since), `${env} ${since}`, latestRevision.value);
+  const loaded = useLoaded(() => loadRange(env, since, until), `${env} ${since} ${until}`, latestRevision.value);
   const range = loaded.data;
   const readsAudit = !missingRole("audit.read");
   if (!range || (!readsAudit && !flags.value.has(env))) {
     return <LoadState of={{ ...loaded, data: undefined }} what="the changes" />;
   }
   const grouped = groupEvents(
-    readsAudit ? range.events : eventsFromState([...(flags.value.get(env)?.values() ?? [])], range.rollouts, since),
+    readsAudit ? range.events : eventsFromState([...(flags.value.get(env)?.values() ?? [])], range.rollouts, since, until),
     range.owners,
   );
   const known = new Set(grouped.objects.map((o) => o.target));
@@ -240,8 +245,13 @@ export function AllChanges({
           Your token cannot read the audit log. This list has only the last change of each flag and rollout, and no schedules.
         </p>
       )}
-      {range.truncated && (
-        <p class="note">Only the newest {counted(maxEvents, "event")} are listed. Choose a later time to see a complete list.</p>
+      {range.earlierUntil && (
+        <p class="note">
+          <span>
+            Only the newest {counted(maxEvents, "event")} are listed.{" "}
+            <a href={href({ until: range.earlierUntil })}>Show the earlier changes</a>
+          </span>
+        </p>
       )}
       <p class="muted" aria-live="polite">
         {objects.length > 0 ? `${describeCounts(objects)} changed.` : none}

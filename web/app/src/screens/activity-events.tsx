@@ -7,11 +7,9 @@ import { exportCsv } from "../audit-export";
 import { verbGroups } from "../changes";
 import { counted } from "../format";
 import { useLoaded } from "../loaded";
-import { formatInstant, parseInstant } from "../local-time";
+import { formatInstant } from "../local-time";
 import { errorText, toast } from "../parts/dialog";
-import { ErrorMessage } from "../parts/fields";
 import { LoadState } from "../parts/load-state";
-import { TimeField } from "../parts/time-field";
 import { missingRole } from "../permissions";
 import { latestRevision } from "../store";
 import { loadEvents } from "../versions";
@@ -72,17 +70,10 @@ function Events({ filter }: { filter: AuditFilterJson }) {
   );
 }
 
-export function AllEvents({ env, since }: { env: string; since: string | undefined }) {
+export function AllEvents({ env, since, until }: { env: string; since: string | undefined; until: string | undefined }) {
   const everywhere = query.value.has("everywhere");
   const [key = "", user = "", verb = ""] = ["of", "who", "action"].map((name) => (query.value.get(name) ?? "").trim());
-  const until = parseInstant(query.value.get("until"));
   const filter = { environment: everywhere ? undefined : env, keyPattern: key && `*${key}*`, user, verb, since, until };
-  const error =
-    query.value.has("until") && !until
-      ? "The link has an invalid end time. Choose a time."
-      : since && until && Date.parse(until) <= Date.parse(since)
-        ? "The end of the time range must be after its start."
-        : "";
   if (missingRole("audit.read")) {
     return <p class="note">Only a token for all environments can read the audit log. Each flag and segment has its own history.</p>;
   }
@@ -105,7 +96,6 @@ export function AllEvents({ env, since }: { env: string; since: string | undefin
             ))}
           </select>
         </div>
-        <TimeField id="until" label="Until" value={until} change={setParameter("until")} />
       </div>
       <div class="head">
         <nav class="seg" aria-label="Scope">
@@ -118,10 +108,10 @@ export function AllEvents({ env, since }: { env: string; since: string | undefin
         </nav>
         <div class="btns">
           <TaskButton label="Check for tampering" task={verify} />
-          {!error && <TaskButton label="Export CSV" task={() => exportCsv(filter)} />}
+          <TaskButton label="Export CSV" task={() => exportCsv(filter)} />
         </div>
       </div>
-      {error ? <ErrorMessage text={error} /> : <Events filter={{ ...filter, omitWorkloadSignIns: !verb }} />}
+      <Events filter={{ ...filter, omitWorkloadSignIns: !verb }} />
     </>
   );
 }

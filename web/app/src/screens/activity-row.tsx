@@ -18,18 +18,18 @@ import { loadVersions, type ObjectRef } from "../versions";
 import { confirmRestore, UndoButton } from "./restore";
 import type { AuditRowJson } from "../api/hoist/v1/audit_pb";
 
-/** loadEnds returns the version that was current at a revision, and the newest version. */
-async function loadEnds(object: ObjectRef, revision: string) {
-  const [[earlier], [current]] = await Promise.all([loadVersions(object, 1, revision), loadVersions(object, 1)]);
+/** loadEnds returns the version that was current at a revision, and the version at endRevision, which defaults to the newest. */
+async function loadEnds(object: ObjectRef, revision: string, endRevision?: string) {
+  const [[earlier], [current]] = await Promise.all([loadVersions(object, 1, revision), loadVersions(object, 1, endRevision)]);
   return { earlier, current };
 }
 
-function NetDiff({ object, revision, created }: { object: ObjectRef; revision: string; created: boolean }) {
+function NetDiff({ object, revision, endRevision, created }: { object: ObjectRef } & DefinitionChange) {
   const load = async () => {
-    const { earlier, current } = await loadEnds(object, revision);
+    const { earlier, current } = await loadEnds(object, revision, endRevision);
     return { known: created || Boolean(earlier), before: decodeRecord(earlier?.record), after: decodeRecord(current?.record) };
   };
-  const ends = useLoaded(load, JSON.stringify([object, revision]), environment.value?.declaredRevision);
+  const ends = useLoaded(load, JSON.stringify([object, revision, endRevision]), environment.value?.declaredRevision);
   return (
     <>
       <LoadState of={ends} what="the diff" />
@@ -58,6 +58,8 @@ async function revertObject(object: ObjectRef, revision: string): Promise<void> 
 export interface DefinitionChange {
   /** The revision before the change. */
   revision: string;
+  /** The last revision in a range that has an end. Later changes may exist, so such a change is not offered for a revert. */
+  endRevision?: string;
   created: boolean;
 }
 
@@ -69,7 +71,7 @@ export function definitionChange(plan: DiffRevertResponseJson | undefined, { kin
 
 export function RevertButton({ object, change, named }: { object: ObjectRef; change: DefinitionChange | undefined; named?: boolean }) {
   const state = object.kind === "flag" ? flags.value.get(object.env)?.get(object.key) : undefined;
-  return change && !change.created ? (
+  return change && !change.created && !change.endRevision ? (
     <ActionButton
       verb={`${object.kind}.restore`}
       env={object.env}

@@ -4,6 +4,7 @@ import { api } from "../api";
 import type { EvaluationJson } from "../api/hoist/v1/evaluation_pb";
 import type { RuleJson } from "../api/hoist/v1/flag_pb";
 import type { DiffRevertResponseJson, ResultChangeJson } from "../api/hoist/v1/history_pb";
+import { isBefore } from "../activity";
 import { href, navigate, query } from "../address";
 import { attributesOf, clausesOf, type Context } from "../context";
 import { isObject, literal } from "../diff-lines";
@@ -15,6 +16,7 @@ import { errorText } from "../parts/dialog";
 import { Diff } from "../parts/diff";
 import { TextField } from "../parts/fields";
 import { LoadState } from "../parts/load-state";
+import { usePaged } from "../parts/paged";
 import { missingRole } from "../permissions";
 import { ruleName } from "../served";
 import { environment, flags } from "../store";
@@ -28,6 +30,7 @@ import { EventLabel } from "./event-label";
 interface Range {
   env: string;
   since: string;
+  until?: string;
   plan?: DiffRevertResponseJson;
 }
 
@@ -94,15 +97,24 @@ function ResultChange({ change, flag, env, plan }: { change: ResultChangeJson; f
   );
 }
 
-function Results({ env, since, plan, context }: Range & { context: Context }) {
+function Results({ env, since, until, plan, context }: Range & { context: Context }) {
   const results = useLoaded(
-    () => api.read("HistoryService/Changes", { environment: env, since, context }),
+    () => api.read("HistoryService/Changes", { environment: env, since, context, limit: 1000 }),
     JSON.stringify([env, since, context]),
     environment.value?.revision,
   );
-  const { flags: changed = [], unknown = [], notes = [], times } = results.data ?? {};
-  const [limit, setLimit] = useState(25);
-  const newestFirst = [...changed].sort((a, b) => Number(b.changes?.at(-1)?.revision) - Number(a.changes?.at(-1)?.revision));
+  const { flags: changedSince = [], unknown = [], notes = [], times } = results.data ?? {};
+  // The server reports the newest changes up to now, so the end of the range is applied here.
+  const changed = changedSince
+    .map(({ key = "", changes = [], total = 0, changedBack }) => ({
+      key,
+      changes: changes.filter((change) => isBefore(change.at, until)),
+      omitted: total - changes.length,
+      changedBack: changedBack && !until,
+    }))
+    .filter(({ changes, omitted }) => changes.length > 0 || omitted > 0);
+  const newestFirst = [...changed].sort((a, b) => Number(b.changes.at(-1)?.revision ?? 0) - Number(a.changes.at(-1)?.revision ?? 0));
+  const { shown, showMore } = usePaged(newestFirst, 25);
   return (
     <>
       <LoadState of={results} what="the results" />
@@ -122,7 +134,7 @@ function Results({ env, since, plan, context }: Range & { context: Context }) {
         </p>
       )}
       <ol class="timeline activity">
-        {newestFirst.slice(0, limit).map(({ key = "", changes = [], total = 0, changedBack }) => {
+        {shown.map(({ key, changes, omitted, changedBack }) => {
           const object: ObjectRef = { kind: "flag", env, key };
           return (
             <ChangedObject key={key} object={object} change={definitionChange(plan, object)} at={changes.at(-1)?.at}>
@@ -131,21 +143,13 @@ function Results({ env, since, plan, context }: Range & { context: Context }) {
                   <ResultChange key={change.revision} change={change} flag={key} env={env} plan={plan} />
                 ))}
               </ol>
-              {total > changes.length && (
-                <p class="small muted">
-                  These are the newest {changes.length} of {counted(total, "change")}.
-                </p>
-              )}
+              {omitted > 0 && <p class="small muted">The flag's history has {counted(omitted, "earlier change")}.</p>}
               {changedBack && <p class="small muted">Changed back: the user now gets the same result as at the start of the range.</p>}
             </ChangedObject>
           );
         })}
       </ol>
-      {changed.length > limit && (
-        <button class="btn" type="button" onClick={() => setLimit(limit * 4)}>
-          Show more ({(changed.length - limit).toLocaleString("en")} not shown)
-        </button>
-      )}
+      {showMore}
     </>
   );
 }

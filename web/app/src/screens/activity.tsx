@@ -1,8 +1,9 @@
-// The Activity screen: what changed in an environment since a point in time and what comes next, with undo, revert and freeze.
+// The Activity screen: what changed in an environment in a period and what comes next, with undo, revert and freeze.
 import { useEffect, useState } from "preact/hooks";
 import { api, isNotFound } from "../api";
 import type { DiffRevertResponseJson } from "../api/hoist/v1/history_pb";
-import { href, query, setParameter } from "../address";
+import { isBefore } from "../activity";
+import { href, navigate, query, setParameter } from "../address";
 import { useLoaded } from "../loaded";
 import { formatInstant, localZone, parseInstant } from "../local-time";
 import { ActionButton } from "../parts/act";
@@ -23,8 +24,9 @@ import { confirmEnvironmentRevert } from "./revert";
 /** The recent ranges, in minutes. */
 const presets = { "Last 15 minutes": 15, "Last hour": 60, "Last 12 hours": 720, "Last 7 days": 10_080 };
 
-/** minutesAgo returns an instant on a whole minute, so that it equals what the time field shows. */
-const minutesAgo = (minutes: number) => parseInstant(new Date((Math.floor(Date.now() / 60_000) - minutes) * 60_000).toISOString());
+/** minutesBefore returns an instant on a whole minute, so that it equals what the time field shows. The end defaults to now. */
+const minutesBefore = (minutes: number, end?: string) =>
+  parseInstant(new Date((Math.floor((end ? Date.parse(end) : Date.now()) / 60_000) - minutes) * 60_000).toISOString());
 
 /** The state of an environment at the start of the range. It has no plan if the history does not reach back that far. */
 interface Baseline {
@@ -61,9 +63,11 @@ async function loadBaseline(env: string, since: string): Promise<Baseline> {
   }
 }
 
-function Changes({ env, since }: { env: string; since: string }) {
+/** A revert returns to the start of the range, which would undo the changes after until too. A range with an end therefore offers none. */
+function Changes({ env, since, until }: { env: string; since: string; until: string | undefined }) {
   const baseline = useLoaded(() => loadBaseline(env, since), `${env} ${since}`, environment.value?.declaredRevision);
-  const { plan, gap, created } = baseline.data ?? {};
+  const { gap, created } = baseline.data ?? {};
+  const plan = until ? undefined : baseline.data?.plan;
   const [opening, setOpening] = useState(false);
   const revert = () => {
     setOpening(true);
@@ -81,7 +85,7 @@ function Changes({ env, since }: { env: string; since: string }) {
           </p>
         )}
         <div class="head">
-          <h2>{query.value.has("user") ? "Changed results" : "Recent changes"}</h2>
+          <h2>{query.value.has("user") ? "Changed results" : until ? "Changes" : "Recent changes"}</h2>
           {Boolean(plan?.changes?.length) && (
             <ActionButton verb="environment.revert" env={env} class="btn danger end" busy={opening} onClick={() => opening || revert()}>
               <Icon name="back" />
@@ -91,11 +95,12 @@ function Changes({ env, since }: { env: string; since: string }) {
         </div>
         {baseline.error && <LoadState of={baseline} what="the earlier definitions" />}
         {query.value.has("user") ? (
-          <UserChanges env={env} since={since} plan={plan} />
+          <UserChanges env={env} since={since} until={until} plan={plan} />
         ) : (
-          <AllChanges env={env} since={since} plan={plan} planPending={!baseline.data && !baseline.error} />
+          <AllChanges env={env} since={since} until={until} plan={plan} planPending={!until && !baseline.data && !baseline.error} />
         )}
         {created && <p class="small muted">{gap} To revert it, choose a later time.</p>}
+        {until && <p class="small muted">Statuses are the current ones. To revert a change, clear Until.</p>}
       </div>
       <Upcoming env={env} />
     </div>
@@ -103,7 +108,28 @@ function Changes({ env, since }: { env: string; since: string }) {
 }
 
 /** The URL parameters that belong to one view. */
-const noView = { view: undefined, user: undefined, attributes: undefined, action: undefined, until: undefined, everywhere: undefined };
+const noView = { view: undefined, user: undefined, attributes: undefined, action: undefined, everywhere: undefined };
+
+function describeRange(since: string | undefined, until: string | undefined): string {
+  if (since && until) {
+    return `From ${formatInstant(since)} until ${formatInstant(until)}. `;
+  }
+  return since ? `Since ${formatInstant(since)}. ` : until ? `Until ${formatInstant(until)}. ` : "";
+}
+
+/** rangeError returns why the range in the URL is invalid, or an empty string. */
+function rangeError(since: string | undefined, until: string | undefined): string {
+  if (query.value.has("since") && !since) {
+    return "The link has an invalid start time. Choose a time.";
+  }
+  if (query.value.has("until") && !until) {
+    return "The link has an invalid end time. Choose a time.";
+  }
+  if (since && Date.parse(since) > Date.now()) {
+    return `That time is in the future. Times are in ${localZone()}.`;
+  }
+  return since && !isBefore(since, until) ? "The end of the time range must be after its start." : "";
+}
 
 export function Activity() {
   const env = currentEnv();
@@ -111,27 +137,26 @@ export function Activity() {
   const view = query.value.get("view") === "events" ? "events" : query.value.has("user") ? "user" : "changes";
   const given = query.value.get("since");
   const since = parseInstant(given);
+  const until = parseInstant(query.value.get("until"));
   const setSince = setParameter("since");
   const [preset, setPreset] = useState<{ minutes: number; since?: string }>();
-  const range = given === null ? "all" : preset && preset.since === since ? String(preset.minutes) : "custom";
+  const range = given === null ? (until ? "until" : "all") : preset && preset.since === since && !until ? String(preset.minutes) : "custom";
   const chooseRange = (value: string) => {
     const minutes = Number(value);
-    const start = value === "all" ? undefined : minutes ? minutesAgo(minutes) : (since ?? minutesAgo(presets["Last hour"]));
+    const start = value === "all" ? undefined : minutes ? minutesBefore(minutes) : (since ?? minutesBefore(presets["Last hour"], until));
     setPreset(minutes ? { minutes, since: start } : undefined);
-    setSince(start);
+    navigate(href({ since: start, until: value === "custom" ? until : undefined }), true);
   };
   // The URL always has an absolute time, so that a shared link shows the same range later. Only the list of all events needs no start.
   useEffect(() => {
     if (given === null && view !== "events") {
-      chooseRange(String(presets["Last 12 hours"]));
+      const minutes = presets["Last 12 hours"];
+      const start = minutesBefore(minutes, until && Date.parse(until) < Date.now() ? until : undefined);
+      setPreset({ minutes, since: start });
+      setSince(start);
     }
   }, [given, view]);
-  const error =
-    given !== null && !since
-      ? "The link has an invalid start time. Choose a time."
-      : since && Date.parse(since) > Date.now()
-        ? `That time is in the future. Times are in ${localZone()}.`
-        : "";
+  const error = rangeError(since, until);
   // A phone shows only the range at first, unless the link has a filter or an invalid time.
   const [filtersOpen, setFiltersOpen] = useState(
     () => Boolean(error) || ["of", "who", "action", "until", "everywhere"].some((name) => query.value.get(name)),
@@ -151,7 +176,7 @@ export function Activity() {
         <div>
           <h1>Activity</h1>
           <p>
-            {since && `Since ${formatInstant(since)}. `}Times are in {localZone()}.
+            {describeRange(since, until)}Times are in {localZone()}.
           </p>
         </div>
         <FreezeButton env={env} freezes={freezes} />
@@ -170,6 +195,7 @@ export function Activity() {
             <label for="range">Range</label>
             <select id="range" value={range} onChange={(e) => chooseRange(e.currentTarget.value)}>
               {view === "events" && <option value="all">All time</option>}
+              {range === "until" && <option value="until">Until a date</option>}
               {Object.entries(presets).map(([label, minutes]) => (
                 <option key={label} value={minutes}>
                   {label}
@@ -182,6 +208,7 @@ export function Activity() {
             Filters
           </button>
           {range === "custom" && <TimeField id="since" label="Since" value={since} change={setSince} required />}
+          <TimeField id="until" label="Until" value={until} change={setParameter("until")} />
           {view !== "user" && (
             <TextField id="filter" label="Flag or segment" value={query.value.get("of") ?? ""} change={setParameter("of")} />
           )}
@@ -190,9 +217,12 @@ export function Activity() {
           )}
         </div>
         <ErrorMessage text={error} />
-        {view === "events"
-          ? (since || given === null) && <AllEvents env={env} since={since} />
-          : !error && since && <Changes env={env} since={since} />}
+        {!error &&
+          (view === "events" ? (
+            <AllEvents env={env} since={since} until={until} />
+          ) : (
+            since && <Changes env={env} since={since} until={until} />
+          ))}
       </div>
     </>
   );

@@ -110,6 +110,7 @@ test("text fields: every field of every screen keeps its text and focus across r
     ["clients", "at=clients", [], 1],
     ["connect connect-key", "connect=check", [], 3],
     ["flag-bulk", "", [() => page.getByRole("checkbox", { name: "Select checkout" }).first().check(), "Edit tags"], 1, "dialog"],
+    ["flag-bulk", "", [() => page.getByRole("checkbox", { name: "Select checkout" }).first().check(), "Change owner"], 2, "dialog"],
     ["dialog fields new-flag", "", ["New flag", choose("Type", "JSON"), openAdvanced], 9, "dialog"],
     [
       "rule-editor clause-editor split-editor chips draft-bar try",
@@ -144,7 +145,7 @@ test("text fields: every field of every screen keeps its text and focus across r
     ["promotions promote", "at=pipeline", [], 2],
     ["activity time-field", "at=activity&view=events", [choose("Range", "custom")], 6],
     ["activity-user", "at=activity&user=", [], 2, "main form"],
-    ["try", "at=try", [() => typeInto(page.getByLabel("Targeting key"), "u")], 3],
+    ["try try-results", "at=try", [() => typeInto(page.getByLabel("Targeting key"), "u")], 3],
     ["policy-form", "at=settings", ["Edit the policy of dev", "Add group"], 6, "dialog"],
     ["environment-dialogs", "at=settings", ["New environment"], 2, "dialog"],
     ["freeze", "at=settings", ["Freeze dev", () => page.getByText("Duration and extent").click(), choose("Covers", "flag")], 3, "dialog"],

@@ -32,7 +32,7 @@ const button = (page, name) => page.getByRole("button", { name, exact: true });
 const storedFlag = async (key) => (await hoist.call("FlagService/Get", { environment: "dev", key })).state.flag;
 const optionsOf = (page, label) => page.getByLabel(label).locator("option").allTextContents();
 
-/** waitForTexts returns when the elements have exactly these texts. */
+/** waitForTexts returns when the elements have exactly this content. */
 const waitForTexts = (locator, texts) => eventually(texts.join(), async () => (await locator.allTextContents()).join() === texts.join());
 
 test("View as user: lists targeted flags first, filters by result, and reaches every flag", async (t) => {

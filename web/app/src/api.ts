@@ -30,6 +30,10 @@ export class ApiError extends Error {
   }
 }
 
+/** mayHaveApplied reports whether e, or its cause, is the failure of a write that got no definite response. */
+export const mayHaveApplied = (e: unknown): boolean =>
+  e instanceof ApiError ? e.mayHaveApplied : e instanceof Error && mayHaveApplied(e.cause);
+
 /** isNotFound reports whether e is the API's error for an object that does not exist. */
 export const isNotFound = (e: unknown): e is ApiError => e instanceof ApiError && e.code.endsWith("NOT_FOUND");
 
@@ -116,7 +120,7 @@ export async function sendWrite<P extends WriteProcedure>(
   request: Procedures[P]["request"] & { write?: WriteOptionsJson },
 ): Promise<Procedures[P]["response"]> {
   const once = { ...request, write: { ...request.write, requestId: requestId() } };
-  let mayHaveApplied = false;
+  let isUncertain = false;
   for (let pause = 250; ; pause *= 2) {
     try {
       const response = await send<Procedures[P]["response"] & { receipt?: ReceiptJson }>(procedure, once);
@@ -127,10 +131,10 @@ export async function sendWrite<P extends WriteProcedure>(
       }
       return response;
     } catch (e) {
-      if (e instanceof ApiError) {
+      if (e instanceof ApiError && !request.write?.dryRun) {
         // A code that is not in capitals comes from a proxy or from the transport.
-        mayHaveApplied ||= !/^[A-Z]/.test(e.code) || /UNKNOWN_OUTCOME|TIMEOUT|INTERNAL/.test(e.code);
-        e.mayHaveApplied = mayHaveApplied;
+        isUncertain ||= !/^[A-Z]/.test(e.code) || /UNKNOWN_OUTCOME|TIMEOUT|INTERNAL/.test(e.code);
+        e.mayHaveApplied = isUncertain;
       }
       if (pause > 4000 || !(e instanceof ApiError) || !retryableCodes.has(e.code)) {
         throw e;

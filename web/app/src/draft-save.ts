@@ -1,5 +1,6 @@
 // Saves the draft of a flag: as an edit for now or later, or as schedules if it ends or repeats.
-import { ApiError, isUnauthenticated } from "./api";
+import { query } from "./address";
+import { ApiError, isUnauthenticated, mayHaveApplied } from "./api";
 import type { WriteOptionsJson } from "./api/hoist/v1/common_pb";
 import type { FlagStateJson } from "./api/hoist/v1/flag_pb";
 import { proposalFor } from "./change-draft";
@@ -8,10 +9,10 @@ import { type Draft, draftOf, keepDraft } from "./draft";
 import { draftProblems, finalizeDraft, withRemovedEnds, withSavedRuleIds } from "./draft-edits";
 import { definitionOf, endError, needsSchedules, planSchedules } from "./draft-schedules";
 import { describeProblems, rejectMistakes } from "./mistakes";
-import { errorText } from "./parts/dialog";
+import { errorText, toast } from "./parts/dialog";
 import { startOf, whenError } from "./parts/when-field";
 import { describeRecurrence, isReturn } from "./planned";
-import { activeSchedulesOf, cacheFlag, flags, refresh, schedulesOf } from "./store";
+import { activeSchedulesOf, cacheFlag, currentEnv, flags, refresh, schedulesOf } from "./store";
 import { flagTitle } from "./titles";
 import { dryRun, type Proposal, reportWriteAt, showProposal, write, writeAt, type Written } from "./write";
 
@@ -124,7 +125,7 @@ async function sendDraft(env: string, draft: Draft): Promise<Written & { state?:
     const { key = "" } = draft.flag;
     keepDraft(env, key, { ...(draftOf(env, key) ?? draft), request: undefined });
     return writeSchedules(env, draft, { comment }, title).catch((e: unknown) => {
-      throw new Error(`“${request.title}” was cancelled, but the new plan was not saved. Submit it again. ${errorText(e)}`);
+      throw new Error(`“${request.title}” was cancelled, but the new plan was not saved. Submit it again. ${errorText(e)}`, { cause: e });
     });
   }
   return writeSchedules(env, draft, { comment }, proposal);
@@ -137,7 +138,7 @@ export async function save(env: string, key: string): Promise<void> {
     return;
   }
   const flag = finalizeDraft(draft);
-  keepDraft(env, key, { ...draft, problems: [], error: undefined });
+  keepDraft(env, key, { ...draft, problems: [], error: undefined, unconfirmed: true });
   try {
     await rejectMistakes(() => dryRun("FlagService/Put", { environment: env, flag }), flag.rules, draft.base.flag?.rules);
     const startAt = startOf(draft.later);
@@ -147,7 +148,15 @@ export async function save(env: string, key: string): Promise<void> {
       keepDraft(env, key, undefined);
     } else if (state?.flag && !receipt?.changeId) {
       // The edits that were made while the request was in flight stay in the draft.
-      keepDraft(env, key, { flag: withSavedRuleIds(draft, current.flag), switched: undefined, base: state, problems: [] });
+      keepDraft(env, key, {
+        flag: withSavedRuleIds(draft, current.flag),
+        switched: undefined,
+        base: state,
+        problems: [],
+        unconfirmed: false,
+      });
+    } else {
+      keepDraft(env, key, { ...current, unconfirmed: false });
     }
     cacheFlag(env, state);
     const needsReview = draft.request && (draft.request.needsApproval || !startAt || needsSchedules(draft));
@@ -155,6 +164,11 @@ export async function save(env: string, key: string): Promise<void> {
       reportWriteAt(startAt, { receipt, proposed: proposed && !draft.request }, `Saved: ${key}`);
     }
   } catch (e) {
+    const failed = draftOf(env, key);
+    keepDraft(env, key, failed && { ...failed, unconfirmed: Boolean(draft.unconfirmed) || mayHaveApplied(e) });
+    if (query.value.get("flag") !== key || currentEnv() !== env) {
+      toast.value = { harm: true, text: `Saving ${key} failed. ${errorText(e)}` };
+    }
     if (e instanceof ApiError && e.code === "CONFLICT") {
       await refresh(env, key).catch(() => undefined); // if this fails, the conflict is reported below
       if (flags.value.get(env)?.get(key)?.revision !== draft.base.revision) {

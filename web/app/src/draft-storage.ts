@@ -3,6 +3,7 @@ import { computed, effect, type Signal } from "@preact/signals";
 import { query } from "./address";
 import { compactDraft } from "./compact-draft";
 import { drafts, segmentDrafts } from "./draft";
+import { reportUnconfirmedSave } from "./parts/discard";
 import { withStorage } from "./preferences";
 import { self } from "./store";
 
@@ -67,6 +68,9 @@ export function storeDrafts(): void {
 
 /** discardDrafts deletes all drafts, so that none stays in the browser after a sign-out. */
 export function discardDrafts(): void {
+  if ([...drafts.value.values(), ...segmentDrafts.value.values()].some((draft) => draft.unconfirmed)) {
+    reportUnconfirmedSave();
+  }
   drafts.value = new Map();
   segmentDrafts.value = new Map();
 }

@@ -49,6 +49,8 @@ export interface Draft extends Timing {
   replaces?: string[];
   /** Describes the last concurrent edit that was merged into the draft. */
   mergeNote?: string;
+  /** A save was sent, and has had no definite response. */
+  unconfirmed?: boolean;
 }
 
 /** A rule keeps its ID while it is in a draft, because merges and the editor identify it by that ID. newId replaces the ID on saving. */
@@ -60,6 +62,8 @@ export interface SegmentDraft {
   /** The typed start time, or undefined for now. */
   later?: string;
   request?: EditedRequest;
+  /** A save was sent, and has had no definite response. */
+  unconfirmed?: boolean;
   /** Set in a large draft from the browser's storage, whose segment and base have no keys. See compact-draft.ts. */
   keyEdits?: Record<"include" | "exclude", { add: string[]; remove: string[] }>;
 }
@@ -71,10 +75,21 @@ const draftKey = (env: string, key: string) => `${env}/${key}`;
 
 export const draftOf = (env: string, key: string) => drafts.value.get(draftKey(env, key));
 
+/** saveSubject identifies the save of a draft among the pending writes. */
+export const saveSubject = (kind: "flag" | "segment", env: string, key: string) => `${kind}/${draftKey(env, key)}`;
+
+/**
+ * isUnconfirmed reports whether the next version of a draft has a save without a result. Such a draft stays even if its edits are undone,
+ * because that does not stop the save. The mark ends when the draft is based on a newer revision.
+ */
+const isUnconfirmed = (next: Draft | SegmentDraft, earlier: Draft | SegmentDraft | undefined): boolean =>
+  next.base.revision === earlier?.base.revision && Boolean(next.unconfirmed ?? earlier?.unconfirmed);
+
 export function keepDraft(env: string, key: string, draft: Draft | undefined): void {
   const all = new Map(drafts.value);
-  const next = draft && { ...all.get(draftKey(env, key)), error: undefined, ...draft };
-  if (next && (next.request || next.replaces || next.switched !== undefined || !same(next.flag, next.base.flag))) {
+  const earlier = all.get(draftKey(env, key));
+  const next = draft && { ...earlier, error: undefined, ...draft, unconfirmed: isUnconfirmed(draft, earlier) };
+  if (next && (next.unconfirmed || next.request || next.replaces || next.switched !== undefined || !same(next.flag, next.base.flag))) {
     all.set(draftKey(env, key), next);
   } else {
     all.delete(draftKey(env, key));
@@ -96,8 +111,9 @@ export function keepSegment(env: string, key: string, draft: SegmentDraft | unde
   const all = new Map(segmentDrafts.value);
   const earlier = all.get(draftKey(env, key));
   const request = draft?.request ?? earlier?.request;
-  if (draft && (request || edited)) {
-    all.set(draftKey(env, key), { later: earlier?.later, ...draft, request });
+  const unconfirmed = draft && isUnconfirmed(draft, earlier);
+  if (draft && (request || edited || unconfirmed)) {
+    all.set(draftKey(env, key), { later: earlier?.later, ...draft, request, unconfirmed });
   } else {
     all.delete(draftKey(env, key));
   }

@@ -3,7 +3,7 @@ import { signal } from "@preact/signals";
 import type { ProblemJson, ReceiptJson } from "./api/hoist/v1/common_pb";
 import type { FlagJson, FlagStateJson } from "./api/hoist/v1/flag_pb";
 import { actorName, Icon, When } from "./parts/basics";
-import { errorText, openDialog } from "./parts/dialog";
+import { causeText, openDialog } from "./parts/dialog";
 import { LoadState } from "./parts/load-state";
 import { plannedChangesOf, PlannedList } from "./parts/planned";
 import { asSentence, warningsOf } from "./problems";
@@ -65,7 +65,7 @@ function DuringKill({ env, flag }: { env: string; flag: string }) {
 /** describeFailedKill begins with the outcome. It states "Not killed" only if the servers have rejected every attempt. */
 function describeFailedKill(e: unknown): string {
   const lacksQuorum = e instanceof ApiError && e.code === "NO_QUORUM";
-  const cause = lacksQuorum ? "Too few servers are running, or this server cannot reach them." : asSentence(errorText(e));
+  const cause = lacksQuorum ? "Too few servers are running, or this server cannot reach them." : asSentence(causeText(e));
   return e instanceof ApiError && !e.mayHaveApplied ? `Not killed. ${cause}` : `Possibly not killed. ${cause} It is safe to kill again.`;
 }
 

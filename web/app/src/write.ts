@@ -5,6 +5,7 @@ import type { EnvironmentPolicyJson } from "./api/hoist/v1/environment_pb";
 import { navigate, screen } from "./address";
 import { formatInstant } from "./local-time";
 import { toast } from "./parts/dialog";
+import { trackWrite } from "./pending-writes";
 import type { Procedures, WriteProcedure } from "./procedures";
 import { environments } from "./store";
 
@@ -86,10 +87,10 @@ export async function write<P extends WriteProcedure>(
     enable?: boolean;
     write?: WriteOptionsJson;
   };
-  const send = async (options?: WriteOptionsJson) => ({
-    ...(await sendWrite(procedure, { ...request, write: { ...fields.write, ...options } })),
-    proposed: Boolean(options),
-  });
+  const send = async (options?: WriteOptionsJson) => {
+    const run = () => sendWrite(procedure, { ...request, write: { ...fields.write, ...options } });
+    return { ...(await (fields.write?.dryRun ? run() : trackWrite(procedure, run))), proposed: Boolean(options) };
+  };
   const wanted: Exclude<Proposal, string> | undefined = typeof proposal === "string" ? { title: proposal } : proposal;
   if (!wanted) {
     return send();

@@ -6,7 +6,7 @@ import { ApiError, writeWarnings } from "../api";
 import type { ProblemJson } from "../api/hoist/v1/common_pb";
 import { counted } from "../format";
 import { withLocalTimes } from "../local-time";
-import { describeProblem, describeWarning, objectOf } from "../problems";
+import { asSentence, describeProblem, describeWarning, objectOf } from "../problems";
 import { failedBefore } from "../risk";
 import { Icon, type IconName } from "./basics";
 import { ErrorMessage } from "./fields";
@@ -90,10 +90,14 @@ addEventListener(
   { capture: true },
 );
 
+/** errorText describes an error, and warns if the failed write may have been applied. */
+export const errorText = (e: unknown): string =>
+  e instanceof ApiError && e.mayHaveApplied ? `${asSentence(causeText(e))} The change may still take effect.` : causeText(e);
+
 /**
- * errorText returns the message of an error, or its validation problems. The server's hint is omitted, because it is written for the CLI.
+ * causeText returns the message of an error, or its validation problems. The server's hint is omitted, because it is written for the CLI.
  */
-export function errorText(e: unknown): string {
+export function causeText(e: unknown): string {
   if (!(e instanceof ApiError)) {
     return e instanceof Error ? e.message : String(e);
   }

@@ -1,7 +1,9 @@
 // Keeps the input of a form in memory while the user visits other screens.
 import { useLayoutEffect, useState } from "preact/hooks";
 import { query } from "../address";
+import { isWritePending } from "../pending-writes";
 import { self } from "../store";
+import { DiscardButton } from "./discard";
 
 const drafts = new Map<string, object>();
 
@@ -68,9 +70,9 @@ export function RestoredNotice({ of }: { of: { restored: boolean; discard: () =>
     <p class="note">
       <span>
         Your unsaved input was restored.{" "}
-        <button class="link" type="button" onClick={of.discard}>
+        <DiscardButton class="link" pending={isWritePending()} discard={of.discard}>
           Discard input
-        </button>
+        </DiscardButton>
       </span>
     </p>
   ) : null;

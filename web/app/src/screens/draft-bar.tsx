@@ -3,6 +3,7 @@ import type { ComponentChildren } from "preact";
 import { useLayoutEffect, useRef, useState } from "preact/hooks";
 import { counted } from "../format";
 import { Fact } from "../parts/basics";
+import { DiscardButton, reportUnconfirmedSave } from "../parts/discard";
 import { ErrorMessage } from "../parts/fields";
 import type { ProblemJson } from "../api/hoist/v1/common_pb";
 import { describeWarning } from "../problems";
@@ -73,6 +74,10 @@ interface Props {
   reason: string;
   setReason: (reason: string) => void;
   error?: string;
+  /** The draft is being saved. */
+  busy: boolean;
+  /** An earlier save has had no definite response. */
+  unconfirmed?: boolean;
   discard: () => void;
   /** The submit button of the enclosing form. */
   children: ComponentChildren;
@@ -89,6 +94,8 @@ export function DraftBar({
   reason,
   setReason,
   error,
+  busy,
+  unconfirmed,
   discard,
   children,
 }: Props) {
@@ -99,6 +106,12 @@ export function DraftBar({
   const weakened = warnings.filter((w) => w.code === "weakened");
   const general = warnings.filter((w) => !w.field && !failures.includes(w) && !weakened.includes(w));
   const loud = risky || failures.length > 0;
+  const discardAndWarn = () => {
+    discard();
+    if (unconfirmed) {
+      reportUnconfirmedSave();
+    }
+  };
   return (
     <section class={`draft-bar${open ? " open" : ""}${loud ? " risky" : ""}`} aria-labelledby="unsaved" ref={bar}>
       {open && (
@@ -157,9 +170,9 @@ export function DraftBar({
           />
         </div>
         <div class="btns">
-          <button class="btn" type="button" onClick={discard}>
+          <DiscardButton class="btn" pending={busy} discard={discardAndWarn}>
             Discard
-          </button>
+          </DiscardButton>
           {children}
         </div>
       </div>

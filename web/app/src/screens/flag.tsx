@@ -2,7 +2,7 @@
 import { useLayoutEffect, useState } from "preact/hooks";
 import type { FlagStateJson } from "../api/hoist/v1/flag_pb";
 import { href, query, screen } from "../address";
-import { draftOf } from "../draft";
+import { draftOf, saveSubject } from "../draft";
 import { editorOf } from "../flag-editor";
 import { formatDay } from "../local-time";
 import { ActionButton } from "../parts/act";
@@ -11,6 +11,7 @@ import { Avatar, Icon, ShownFlag } from "../parts/basics";
 import { onDemand } from "../parts/dialog";
 import { Skeleton } from "../parts/skeleton";
 import { StatusLabel } from "../parts/status-label";
+import { isWritePending, trackWrite } from "../pending-writes";
 import { sourcesOf, targetsOf } from "../promotion-paths";
 import { currentEnv, environments, flags } from "../store";
 import { kill, UnkillButton } from "../switch";
@@ -239,11 +240,11 @@ function FlagScreen({ env, state }: Props) {
   const editor = editorOf(env, state, warningsOf(check.data?.receipt));
   const timeline = useTimeline(env, state);
   const tried = useExplanation(key, state);
-  const [busy, setBusy] = useState(false);
+  const subject = saveSubject("flag", env, key);
+  const busy = isWritePending(subject);
   const submit = () => {
     if (!busy && state.revision === draft?.base.revision) {
-      setBusy(true);
-      void save(env, key).finally(() => setBusy(false));
+      void trackWrite(subject, () => save(env, key));
     }
   };
   const targeting = tab === "" && !config;

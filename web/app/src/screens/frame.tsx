@@ -5,7 +5,9 @@ import { navigate, href, query, screen } from "../address";
 import { token } from "../api";
 import { inboxCount, openRollbacks } from "../inbox";
 import { actorName, Avatar, formatSpan, Icon, IconButton, type IconName } from "../parts/basics";
+import { reportPendingWrite } from "../parts/discard";
 import { TabsOfEntry } from "../parts/screen-tabs";
+import { isWritePending } from "../pending-writes";
 import { policyGaps } from "../protection";
 import { currentDetail, currentEntry, currentScreenName, navigation } from "../screen-table";
 import { showHelp } from "../shortcuts";
@@ -167,6 +169,9 @@ function NavigationLink({ name, icon, label, kind }: { name: string; icon: IconN
   );
 }
 
+/** signOut waits for pending writes, because their retries would continue, possibly in the next user's session. */
+const signOut = () => (isWritePending() ? reportPendingWrite() : void leave().then(discardDrafts));
+
 /** CurrentUser shows the signed-in actor with its role and scope, which explains disabled buttons. */
 function CurrentUser() {
   const { token: mine, actor } = self.value ?? {};
@@ -184,7 +189,7 @@ function CurrentUser() {
           <span class="who-am-i" title={text}>
             {text}
           </span>
-          <IconButton icon="exit" label="Sign out" onClick={() => void leave().then(discardDrafts)} />
+          <IconButton icon="exit" label="Sign out" onClick={signOut} />
         </>
       )}
     </div>

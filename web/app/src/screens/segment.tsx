@@ -1,14 +1,14 @@
 // The screen of one segment: its keys, its rules and the flags that use it.
 import { Fragment } from "preact";
 import { useEffect, useMemo, useRef, useState } from "preact/hooks";
-import { api, ApiError, isNotFound } from "../api";
+import { api, ApiError, isNotFound, mayHaveApplied } from "../api";
 import type { ProblemJson } from "../api/hoist/v1/common_pb";
 import type { SegmentJson, SegmentStateJson } from "../api/hoist/v1/segment_pb";
 import { query, screen } from "../address";
 import { proposalFor } from "../change-draft";
 import { expandDraft, withoutKeys } from "../compact-draft";
 import { summarizeDiff } from "../diff";
-import { keepSegment, segmentDraftOf } from "../draft";
+import { keepSegment, saveSubject, type SegmentDraft, segmentDraftOf } from "../draft";
 import { incompleteClauses } from "../draft-edits";
 import { counted } from "../format";
 import { editMembers, type MemberList } from "../member-edit";
@@ -22,6 +22,7 @@ import { Diff } from "../parts/diff";
 import { ErrorMessage, FieldWarnings } from "../parts/fields";
 import { LoadState } from "../parts/load-state";
 import { startOf, whenError, WhenField } from "../parts/when-field";
+import { isWritePending, trackWrite } from "../pending-writes";
 import { problemsAt, warningsOf } from "../problems";
 import { planSegmentWrite, type SegmentWrite } from "../segment-save";
 import { environment, currentEnv } from "../store";
@@ -103,7 +104,8 @@ function SegmentEditor({ env, segmentKey: key }: { env: string; segmentKey: stri
   const latest = useRef(state);
   latest.current = state;
   const [failure, setFailure] = useState<{ error: string; problems: ProblemJson[] }>();
-  const [busy, setBusy] = useState(false);
+  const subject = saveSubject("segment", env, key);
+  const busy = isWritePending(subject);
   const [reason, setReason] = useState("");
   /** Who saved the segment since the draft began, once a save has failed for that reason. */
   const [authors, setAuthors] = useState("");
@@ -112,7 +114,10 @@ function SegmentEditor({ env, segmentKey: key }: { env: string; segmentKey: stri
   const overtaken = Boolean(stored && state && Number(state.revision) > Number(stored.base.revision));
   const later = stored?.later;
   const blocked = overtaken || Boolean(incomplete || whenError(later));
-  const planned = useMemo(() => (stored && !blocked ? planSegmentWrite(env, stored) : undefined), [stored, blocked]);
+  const planned = useMemo(
+    () => (stored && !blocked ? planSegmentWrite(env, stored) : undefined),
+    [stored?.segment, stored?.base, stored?.request?.id, later, blocked],
+  );
   const { preview, request: requestPreview } = useDraftEffect(planned);
   const loadState = <LoadState of={{ data: state, error, reload: () => void reload() }} what={`segment ${key}`} />;
   if (missing && !(state && stored)) {
@@ -155,12 +160,8 @@ function SegmentEditor({ env, segmentKey: key }: { env: string; segmentKey: stri
     setAuthors([...new Set(versions.filter((v) => Number(v.revision) > Number(base.revision)).map(authorNames))].join(" and "));
     return ((await reload()) ?? base).revision !== base.revision;
   };
-  const submit = async (e: Event) => {
-    e.preventDefault();
-    if (busy || !stored || !planned) {
-      return;
-    }
-    setBusy(true);
+  const save = async (stored: SegmentDraft, planned: SegmentWrite) => {
+    keepSegment(env, key, { ...stored, unconfirmed: true });
     setFailure(undefined);
     try {
       await rejectMistakes(() => planned.send({ dryRun: true }, "Dry run"), draft.rules, saved.rules);
@@ -173,18 +174,28 @@ function SegmentEditor({ env, segmentKey: key }: { env: string; segmentKey: stri
       const revision = planned.isIncremental ? base.revision : receipt?.objectRevision;
       const next = receipt?.changeId ? base : { ...base, segment: draft, revision };
       const current = segmentDraftOf(env, key); // it may have been edited during the request
-      const edited = current === kept ? undefined : expandDraft(current, state);
-      keepSegment(env, key, edited && { segment: edited.segment, base: next });
+      const edited = current?.segment === stored.segment ? undefined : expandDraft(current, state);
+      keepSegment(env, key, edited && { segment: edited.segment, base: next, unconfirmed: false });
       setState(next);
       if (!(stored.request && showProposal(receipt, true))) {
         reportWriteAt(startAt, written, `Saved: ${key}`);
       }
     } catch (err) {
+      const failed = expandDraft(segmentDraftOf(env, key), state);
+      keepSegment(env, key, failed && { ...failed, unconfirmed: Boolean(stored.unconfirmed) || mayHaveApplied(err) });
+      if (query.value.get("segment") !== key || currentEnv() !== env) {
+        toast.value = { harm: true, text: `Saving ${key} failed. ${errorText(err)}` };
+      }
       if (!(err instanceof ApiError && err.code === "CONFLICT" && (await loadNewer().catch(() => false)))) {
         setFailure({ error: errorText(err), problems: err instanceof ApiError ? err.problems : [] });
       }
     }
-    setBusy(false);
+  };
+  const submit = (e: Event) => {
+    e.preventDefault();
+    if (!busy && stored && planned) {
+      void trackWrite(subject, () => save(stored, planned));
+    }
   };
   const whenSaved = (action: () => void) =>
     stored ? void (toast.value = { harm: true, text: "Save or discard your edits of this segment first." }) : action();
@@ -319,6 +330,8 @@ function SegmentEditor({ env, segmentKey: key }: { env: string; segmentKey: stri
           reason={reason}
           setReason={setReason}
           error={failure?.error}
+          busy={busy}
+          unconfirmed={stored.unconfirmed}
           discard={() => setDraft(undefined)}
         >
           <ActionButton

@@ -9,9 +9,11 @@ import type { EditedRequest } from "../draft";
 import { useLoaded } from "../loaded";
 import { ActionButton } from "../parts/act";
 import { errorText } from "../parts/dialog";
+import { DiscardButton } from "../parts/discard";
 import { ErrorMessage, TextField } from "../parts/fields";
 import { RestoredNotice, useFormDraft } from "../parts/form-draft";
 import { LoadState } from "../parts/load-state";
+import { isWritePending } from "../pending-writes";
 import { expandSteps, newPlanForm, planError, planFormOf, planOf, presets } from "../plan";
 import { showProposal, templatesNeedApproval } from "../write";
 import { EditedRequestNote } from "./edited-request";
@@ -89,6 +91,10 @@ function Form({ catalog, stored, proposed, request }: Loaded) {
         navigate(screen({ template: key.trim() }));
       }
     });
+  };
+  const cancel = () => {
+    draft.discard();
+    navigate(screen(stored ? { template: key } : { at: "templates" }));
   };
   return (
     <div class="split">
@@ -172,9 +178,9 @@ function Form({ catalog, stored, proposed, request }: Loaded) {
             <ActionButton verb="template.put" env={env} class="btn primary" type="submit" busy={busy}>
               {request || templatesNeedApproval(env) ? "Propose" : "Save"}
             </ActionButton>
-            <a class="btn quiet" href={screen(stored ? { template: key } : { at: "templates" })} onClick={draft.discard}>
+            <DiscardButton class="btn quiet" pending={busy || isWritePending()} discard={cancel}>
               Cancel
-            </a>
+            </DiscardButton>
           </div>
         </form>
       </aside>

@@ -66,7 +66,8 @@ function ConcurrentEdit({ env, draft, state }: { env: string; draft: Draft; stat
 /** useDraftCheck returns the dry run of a complete draft, which has its effect, its warnings, and whether it needs approval. */
 export function useDraftCheck(env: string, draft: Draft | undefined): Preview<Written | undefined> {
   const isComplete = draft && draftProblems(draft.flag, draft.base.flag).length === 0 && !timingProblem(env, draft);
-  const input = isComplete && JSON.stringify({ ...draft, base: draft.base.revision, comment: "", problems: [], error: "" });
+  const input =
+    isComplete && JSON.stringify({ ...draft, base: draft.base.revision, comment: "", problems: [], error: "", unconfirmed: false });
   const check = usePreview(async () => (isComplete ? dryRunDraft(env, draft) : undefined), [input]);
   return isComplete ? check : { pending: false };
 }
@@ -146,6 +147,8 @@ export function Unsaved({ env, state, draft, check, busy, save }: UnsavedProps) 
         reason={draft.comment ?? ""}
         setReason={(comment) => keepDraft(env, key, { ...draft, comment })}
         error={draft.error}
+        busy={busy}
+        unconfirmed={draft.unconfirmed}
         discard={() => keepDraft(env, key, undefined)}
       >
         <button

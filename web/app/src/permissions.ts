@@ -1,6 +1,6 @@
 // Permission checks for the signed-in token, based on the verbs that TokenService.Self returned.
 import { inScope, type Owned } from "./scope";
-import { environments, self } from "./store";
+import { currentEnv, environments, self } from "./store";
 
 /**
  * The minimum role for each action. It is used only for hints, because the server enforces permissions. A browser test compares this table
@@ -98,6 +98,9 @@ export function missingRole(verb: Verb, env?: string): string | undefined {
   }
   return verb === "flag.kill" && environments.value.find((e) => e.key === env)?.policy?.editorsMayKill ? "editor" : roles[verb];
 }
+
+/** isReadOnly reports whether the caller can change nothing in an environment. Every role above viewer can edit flags. */
+export const isReadOnly = (env = currentEnv()): boolean => Boolean(missingRole("flag.put", env));
 
 /** outOfScope explains why the caller's scope does not allow changes to a flag or segment, or returns undefined if it does. */
 export function outOfScope(item: Owned, env?: string): string | undefined {

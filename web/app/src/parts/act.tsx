@@ -1,6 +1,6 @@
 // A button or link that requires a permission.
 import type { ComponentChildren } from "preact";
-import { missingRole, type Verb, whyNotAllowed } from "../permissions";
+import { isReadOnly, missingRole, type Verb, whyNotAllowed } from "../permissions";
 import type { Owned } from "../scope";
 import { toast } from "./dialog";
 
@@ -22,7 +22,10 @@ interface Props {
   children: ComponentChildren;
 }
 
-/** ActionButton stays visible but disabled if the caller lacks the permission, and names the required role. */
+/**
+ * ActionButton stays visible but disabled if the caller lacks the permission, and names the required role. It is hidden from a caller who
+ * can change nothing, because the top bar states that once.
+ */
 export function ActionButton({
   verb,
   env,
@@ -39,6 +42,9 @@ export function ActionButton({
 }: Props) {
   const role = missingRole(verb, env);
   const why = whyNotAllowed(verb, env, of);
+  if (why && isReadOnly(env)) {
+    return null;
+  }
   if (why) {
     return (
       <button

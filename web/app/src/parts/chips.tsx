@@ -18,6 +18,8 @@ interface Props {
   placeholder?: string;
   /** A comma is ordinary in these values, as in a regex, so it gets no warning. */
   commas?: boolean;
+  /** Shows the values without the controls that change them. */
+  readOnly?: boolean;
 }
 
 /** A longer list is folded. Its last values stay visible, because new values are added there. */
@@ -41,6 +43,7 @@ export function Chips({
   focus,
   placeholder = "Enter a value",
   commas,
+  readOnly,
 }: Props) {
   const [unfolded, setUnfolded] = useState(false);
   const field = useRef<HTMLInputElement>(null);
@@ -68,13 +71,24 @@ export function Chips({
     end();
     field.current?.focus();
   };
+  const unfold = folded > 0 && (
+    <button type="button" onClick={() => setUnfolded(true)}>
+      Show {folded.toLocaleString("en")} more
+    </button>
+  );
+  if (readOnly) {
+    return (
+      <div class="chips wide read-only" role="group" aria-label={label}>
+        {unfold}
+        {values.slice(folded).map((value) => (
+          <span key={value}>{quoteList(value)}</span>
+        ))}
+      </div>
+    );
+  }
   return (
     <div class="chips wide" role="group" aria-label={label}>
-      {folded > 0 && (
-        <button type="button" onClick={() => setUnfolded(true)}>
-          Show {folded.toLocaleString("en")} more
-        </button>
-      )}
+      {unfold}
       {values.slice(folded, before).map((value, i) => (
         <button
           key={value}

@@ -1,3 +1,4 @@
+import { isReadOnly } from "../permissions";
 import { toast } from "./dialog";
 
 interface Props {
@@ -8,15 +9,17 @@ interface Props {
   toggle: () => void;
 }
 
-export const Switch = ({ label, on, denied, toggle }: Props) => (
-  <button
-    class="switch"
-    type="button"
-    role="switch"
-    aria-label={label}
-    aria-checked={on}
-    aria-disabled={Boolean(denied)}
-    title={denied || label}
-    onClick={() => (denied ? (toast.value = { harm: true, text: denied }) : toggle())}
-  />
-);
+/** Switch is hidden from a caller who can change nothing, so its position must also be stated in words. */
+export const Switch = ({ label, on, denied, toggle }: Props) =>
+  isReadOnly() ? null : (
+    <button
+      class="switch"
+      type="button"
+      role="switch"
+      aria-label={label}
+      aria-checked={on}
+      aria-disabled={Boolean(denied)}
+      title={denied || label}
+      onClick={() => (denied ? (toast.value = { harm: true, text: denied }) : toggle())}
+    />
+  );

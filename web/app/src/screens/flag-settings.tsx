@@ -1,10 +1,12 @@
 // The Settings tab of a flag: details, client visibility, expiry, and archiving or deleting it.
 import { navigate, query, screen } from "../address";
+import type { FlagJson } from "../api/hoist/v1/flag_pb";
 import type { FlagEditor } from "../flag-editor";
+import { formatDay } from "../local-time";
 import { ActionButton } from "../parts/act";
 import { CodeBlock } from "../parts/copy";
 import { TextField } from "../parts/fields";
-import { missingRole } from "../permissions";
+import { isReadOnly, missingRole } from "../permissions";
 import { messageAt } from "../problems";
 import { flags } from "../store";
 import { DescriptionField, DetailFields } from "./flag-details";
@@ -42,56 +44,87 @@ function Lifecycle({ editor: { env, state } }: { editor: FlagEditor }) {
   );
 }
 
+/** Details replaces the form for a viewer. */
+function Details({ flag }: { flag: FlagJson }) {
+  const pairs = {
+    Name: flag.name,
+    Description: flag.description,
+    Owner: flag.owner,
+    Tags: flag.tags?.join(", "),
+    Expires: flag.expires && formatDay(flag.expires),
+    "Client-side SDKs": flag.clientVisible ? "Visible" : "Not visible",
+    ...(flag.kind !== "config" && { "Off variant": flag.off || "default in code" }),
+  };
+  return (
+    <section class="panel stack" aria-labelledby="details">
+      <h2 id="details">Details</h2>
+      <dl class="pairs">
+        {Object.entries(pairs).flatMap(([label, value]) => [
+          <dt key={label}>{label}</dt>,
+          <dd key={`${label} value`}>{value || <span class="muted">none</span>}</dd>,
+        ])}
+      </dl>
+    </section>
+  );
+}
+
+function DetailsForm({ editor, save }: { editor: FlagEditor; save: () => void }) {
+  const { env, flag, before, problems, readOnly, change } = editor;
+  return (
+    <form
+      class="panel stack"
+      aria-labelledby="details"
+      onSubmit={(e) => {
+        e.preventDefault();
+        save();
+      }}
+    >
+      <div class="head">
+        <h2 id="details">Details</h2>
+        <span class="muted small">{readOnly ?? `These settings apply to ${env}. A promotion copies them.`}</span>
+      </div>
+      <fieldset class="flag-form" aria-labelledby="details" disabled={Boolean(readOnly)}>
+        <TextField
+          id="flag-name"
+          label="Name"
+          value={flag.name ?? ""}
+          change={(name) => change({ name: name || undefined })}
+          error={messageAt(problems, "/name")}
+        />
+        <DescriptionField flag={flag} problems={problems} change={change} />
+        <DetailFields flag={flag} savedTags={before.tags} problems={problems} change={change} />
+        {flag.kind !== "config" && (
+          <div class="field">
+            <label for="off-variant">Off variant</label>
+            <select
+              id="off-variant"
+              aria-describedby="off-variant-hint"
+              value={flag.off ?? ""}
+              onChange={(e) => change({ off: e.currentTarget.value || undefined })}
+            >
+              {flag.variants?.map((v) => (
+                <option key={v.key}>{v.key}</option>
+              ))}
+              <option value="">default in code</option>
+            </select>
+            <p class="small muted" id="off-variant-hint">
+              Users get it while targeting is off, the flag is killed, or a prerequisite is not met.
+            </p>
+          </div>
+        )}
+      </fieldset>
+      <button class="hide" tabIndex={-1} aria-hidden="true" />
+    </form>
+  );
+}
+
 export function FlagSettings({ editor, save }: { editor: FlagEditor; save: () => void }) {
-  const { env, state, flag, before, problems, readOnly, change } = editor;
+  const { env, state, flag } = editor;
   return (
     <>
-      <form
-        class="panel stack"
-        aria-labelledby="details"
-        onSubmit={(e) => {
-          e.preventDefault();
-          save();
-        }}
-      >
-        <div class="head">
-          <h2 id="details">Details</h2>
-          <span class="muted small">{readOnly ?? `These settings apply to ${env}. A promotion copies them.`}</span>
-        </div>
-        <fieldset class="flag-form" aria-labelledby="details" disabled={Boolean(readOnly)}>
-          <TextField
-            id="flag-name"
-            label="Name"
-            value={flag.name ?? ""}
-            change={(name) => change({ name: name || undefined })}
-            error={messageAt(problems, "/name")}
-          />
-          <DescriptionField flag={flag} problems={problems} change={change} />
-          <DetailFields flag={flag} savedTags={before.tags} problems={problems} change={change} />
-          {flag.kind !== "config" && (
-            <div class="field">
-              <label for="off-variant">Off variant</label>
-              <select
-                id="off-variant"
-                aria-describedby="off-variant-hint"
-                value={flag.off ?? ""}
-                onChange={(e) => change({ off: e.currentTarget.value || undefined })}
-              >
-                {flag.variants?.map((v) => (
-                  <option key={v.key}>{v.key}</option>
-                ))}
-                <option value="">default in code</option>
-              </select>
-              <p class="small muted" id="off-variant-hint">
-                Users get it while targeting is off, the flag is killed, or a prerequisite is not met.
-              </p>
-            </div>
-          )}
-        </fieldset>
-        <button class="hide" tabIndex={-1} aria-hidden="true" />
-      </form>
+      {isReadOnly(env) ? <Details flag={flag} /> : <DetailsForm editor={editor} save={save} />}
       {!missingRole("token.read") && <Triggers env={env} flag={flag.key} />}
-      <Lifecycle editor={editor} />
+      {!isReadOnly(env) && <Lifecycle editor={editor} />}
       <details>
         <summary>Saved definition as JSON</summary>
         <CodeBlock text={JSON.stringify(state.flag, null, 2)} label="the definition" />

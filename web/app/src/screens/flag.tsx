@@ -12,6 +12,7 @@ import { onDemand } from "../parts/dialog";
 import { Skeleton } from "../parts/skeleton";
 import { StatusLabel } from "../parts/status-label";
 import { isWritePending, trackWrite } from "../pending-writes";
+import { isReadOnly } from "../permissions";
 import { sourcesOf, targetsOf } from "../promotion-paths";
 import { currentEnv, environments, flags } from "../store";
 import { kill, UnkillButton } from "../switch";
@@ -62,8 +63,11 @@ function Actions({ env, state }: Props) {
   const { key = "" } = flag;
   const config = flag.kind === "config";
   const comparable = !state.killed && !flag.archived && (flag.variants?.length ?? 0) > 1 && !experimentOf(state);
-  const promotable = targetsOf(environments.value, env).length > 0;
+  const promotable = targetsOf(environments.value, env).some((target) => !isReadOnly(target));
   const justShown = useDraftJustEnded(env, key);
+  if (isReadOnly(env) && !promotable) {
+    return null;
+  }
   return (
     <div class={justShown ? "btns thumb just-shown" : "btns thumb"}>
       {state.killed ? (

@@ -8,21 +8,10 @@ import { actorName, Avatar, formatSpan, Icon, IconButton, type IconName } from "
 import { reportPendingWrite } from "../parts/discard";
 import { TabsOfEntry } from "../parts/screen-tabs";
 import { isWritePending } from "../pending-writes";
-import { policyGaps } from "../protection";
+import { isReadOnly } from "../permissions";
 import { currentDetail, currentEntry, currentScreenName, navigation } from "../screen-table";
 import { showHelp } from "../shortcuts";
-import {
-  cluster,
-  staleSeconds,
-  environment,
-  environments,
-  currentEnv,
-  leave,
-  rollouts,
-  self,
-  pollError,
-  unreachableServers,
-} from "../store";
+import { cluster, staleSeconds, environments, currentEnv, leave, rollouts, self, pollError, unreachableServers } from "../store";
 import { KillBanner } from "./delivery";
 import { Search } from "./search";
 import { discardDrafts } from "../draft-storage";
@@ -91,16 +80,13 @@ function Environments() {
   );
 }
 
-/** Exceptions states what the lock of the selected environment does not cover. */
-function Exceptions() {
-  const gaps = policyGaps(environment.value?.policy);
-  return gaps.length === 0 ? null : (
-    <p class="exceptions" title={[...gaps.map((gap) => gap.text), "An admin can change this under Settings."].join("\n")}>
-      {gaps.slice(0, 2).map((gap) => (
-        <span key={gap.field}>{gap.label}. </span>
-      ))}
-    </p>
-  );
+/** ReadOnly replaces the controls that a viewer cannot use. */
+function ReadOnly() {
+  return currentEnv() && isReadOnly() ? (
+    <span class="badge read-only" title={`Changes require the editor role in ${currentEnv()}.`}>
+      Read only
+    </span>
+  ) : null;
 }
 
 function HealthLink({ fine, text }: { fine: boolean; text: string }) {
@@ -257,7 +243,7 @@ export function Frame({ children }: { children: ComponentChildren }) {
           <span>hoist</span>
         </a>
         <Environments />
-        {!missing && <Exceptions />}
+        {!missing && <ReadOnly />}
         <Search />
         <Health />
         <CurrentUser />

@@ -6,7 +6,7 @@ import { screen } from "../address";
 import type { FlagEditor } from "../flag-editor";
 import { dependentsOf, orAbsent } from "../flag-edits";
 import { ActionButton } from "../parts/act";
-import { Fact, Icon } from "../parts/basics";
+import { Fact, Icon, Variant } from "../parts/basics";
 import { openDialog } from "../parts/dialog";
 import { ErrorMessage } from "../parts/fields";
 import { usePaged } from "../parts/paged";
@@ -87,16 +87,23 @@ export function Prerequisites({ editor, steps }: { editor: FlagEditor; steps: Ex
           <Icon name="link" />
         </span>
         <div class="says">
-          <fieldset class="inline" aria-label={`Required variants of ${p.flag}`} disabled={Boolean(readOnly)}>
+          <fieldset class="inline" aria-label={`Required variants of ${p.flag}`}>
             <span>
               <span class="word">Only if</span> <Sentence pieces={[{ flag: p.flag ?? "" }]} /> serves
             </span>
-            {[...new Set([...(required?.flag?.variants ?? []).map((v) => v.key ?? ""), ...chosen])].map((variant) => (
-              <label key={variant} class="check">
-                <input type="checkbox" checked={chosen.includes(variant)} onChange={(e) => choose(variant, e.currentTarget.checked)} />
-                {variant}
-              </label>
-            ))}
+            {readOnly
+              ? chosen.map((variant, n) => (
+                  <span key={variant}>
+                    {n > 0 && "or "}
+                    <Variant name={variant} />
+                  </span>
+                ))
+              : [...new Set([...(required?.flag?.variants ?? []).map((v) => v.key ?? ""), ...chosen])].map((variant) => (
+                  <label key={variant} class="check">
+                    <input type="checkbox" checked={chosen.includes(variant)} onChange={(e) => choose(variant, e.currentTarget.checked)} />
+                    {variant}
+                  </label>
+                ))}
           </fieldset>
           {required && (
             <span class="required-status">

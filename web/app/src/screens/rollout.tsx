@@ -19,6 +19,7 @@ import { cannotApprove, DismissRollback, mainMoves, MoveButton } from "./rollout
 import { type Measurements, stepMarks, useMeasurements } from "./rollout-series";
 import { Routes } from "./routes";
 import { ActionMenu } from "../parts/action-bar";
+import { isReadOnly } from "../permissions";
 import { RolloutAdvice } from "./rollout-advice";
 import { InlineCode, RolloutSummary } from "./rollout-summary";
 
@@ -168,7 +169,7 @@ function Details({ rollout: r, series, error, put }: DetailsProps) {
             {r.seat?.startsWith("rule:") && ` It applies to the users who match rule ${seatName(env, r)}.`}
           </p>
         </div>
-        {(mainMoves(r).length > 0 || r.killCommand) && (
+        {(mainMoves(r).length > 0 || r.killCommand) && !isReadOnly(env) && (
           <div class="btns thumb">
             {r.killCommand && <KillSwitch env={env} flag={r.flag ?? ""} />}
             {r.editCommand && (

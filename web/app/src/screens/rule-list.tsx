@@ -78,10 +78,10 @@ function DefaultChoice({
       toggle();
     }
   };
-  return variants.length < 2 ? (
+  return variants.length < 2 || readOnly ? (
     <Result serve={flag.default} />
   ) : (
-    <fieldset class="choice" aria-label="Default" disabled={Boolean(readOnly)} title={readOnly}>
+    <fieldset class="choice" aria-label="Default">
       {flag.type === "boolean" && variants.length === 2 ? (
         variants.map((v) => (
           <button

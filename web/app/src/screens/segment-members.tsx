@@ -7,6 +7,7 @@ import { formatInstant } from "../local-time";
 import type { MemberList } from "../member-edit";
 import { ActionButton } from "../parts/act";
 import { Icon } from "../parts/basics";
+import { isReadOnly } from "../permissions";
 
 const pageSize = 20;
 
@@ -70,7 +71,7 @@ export function Members({ env, segment, saved, remove, editEnd }: Props) {
   }, [unsaved, term]);
   const total = matching.length;
   if (!include?.length && !exclude?.length) {
-    return <p class="muted">No keys yet. Add users or customers by their key, or match them with a rule.</p>;
+    return <p class="muted">No keys yet.{!isReadOnly(env) && " Add users or customers by their key, or match them with a rule."}</p>;
   }
   const lastPage = Math.max(0, Math.ceil(total / pageSize) - 1);
   const current = Math.min(page, lastPage);
@@ -123,6 +124,7 @@ export function Members({ env, segment, saved, remove, editEnd }: Props) {
                   </th>
 
                   <td>
+                    {isReadOnly(env) && ends.has(member) && formatInstant(ends.get(member) ?? "")}
                     <ActionButton
                       verb="segment.put"
                       env={env}

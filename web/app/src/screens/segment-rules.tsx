@@ -5,6 +5,7 @@ import { Icon } from "../parts/basics";
 import { FieldWarnings } from "../parts/fields";
 import { problemsAt } from "../problems";
 import { ClauseEditor } from "./clause-editor";
+import { Conditions } from "./rules";
 
 interface Props {
   rules: SegmentRuleJson[];
@@ -12,6 +13,27 @@ interface Props {
   problems: ProblemJson[];
   warnings: ProblemJson[];
   setRules: (rules: SegmentRuleJson[]) => void;
+}
+
+/** SavedSegmentRules replaces the editor for a caller who cannot edit the segment. */
+export function SavedSegmentRules({ rules }: Pick<Props, "rules">) {
+  return rules.length === 0 ? null : (
+    <section class="stack" aria-labelledby="rules">
+      <h2 id="rules">Also includes users who match any of these rules</h2>
+      <ol class="rules">
+        {rules.map((rule, i) => (
+          <li class="rule" key={i}>
+            <span class="n">{i + 1}</span>
+            <div class="says">
+              <p>
+                <Conditions rule={{ if: rule.if }} />
+              </p>
+            </div>
+          </li>
+        ))}
+      </ol>
+    </section>
+  );
 }
 
 export function SegmentRules({ rules, saved, problems, warnings, setRules }: Props) {

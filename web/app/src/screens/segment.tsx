@@ -23,6 +23,7 @@ import { ErrorMessage, FieldWarnings } from "../parts/fields";
 import { LoadState } from "../parts/load-state";
 import { startOf, whenError, WhenField } from "../parts/when-field";
 import { isWritePending, trackWrite } from "../pending-writes";
+import { whyNotAllowed } from "../permissions";
 import { problemsAt, warningsOf } from "../problems";
 import { planSegmentWrite, type SegmentWrite } from "../segment-save";
 import { environment, currentEnv } from "../store";
@@ -37,7 +38,7 @@ import { deleteSegment, editDetails, findSegment } from "./segment-dialogs";
 import { editEnd } from "./segment-end-date";
 import { Members } from "./segment-members";
 import { SegmentRequests } from "./segment-requests";
-import { SegmentRules } from "./segment-rules";
+import { SavedSegmentRules, SegmentRules } from "./segment-rules";
 import { Referrers } from "./segments";
 
 /** Every version contains all keys, so the history of a segment with more keys is loaded only on request. */
@@ -252,13 +253,17 @@ function SegmentEditor({ env, segmentKey: key }: { env: string; segmentKey: stri
             ))}
           </section>
           <SegmentRequests env={env} segment={key} />
-          <SegmentRules
-            rules={draft.rules ?? []}
-            saved={saved.rules ?? []}
-            problems={problems}
-            warnings={warnings}
-            setRules={(rules) => setDraft({ ...draft, rules })}
-          />
+          {whyNotAllowed("segment.put", env, saved) ? (
+            <SavedSegmentRules rules={draft.rules ?? []} />
+          ) : (
+            <SegmentRules
+              rules={draft.rules ?? []}
+              saved={saved.rules ?? []}
+              problems={problems}
+              warnings={warnings}
+              setRules={(rules) => setDraft({ ...draft, rules })}
+            />
+          )}
           {!large || historyRequested ? (
             <SegmentHistory env={env} segment={key} revision={state.revision} />
           ) : (

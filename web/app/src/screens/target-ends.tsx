@@ -50,7 +50,12 @@ export function editEnd(editor: FlagEditor, keys: string[], initial: string): vo
 /** TargetEnds shows and edits the end dates of the keys of one list of targets. */
 export function TargetEnds({ editor, keys }: { editor: FlagEditor; keys: string[] }) {
   const ends = endsOf(editor);
-  const endless = keys.filter((key) => !ends.get(key));
+  const endless = editor.readOnly ? [] : keys.filter((key) => !ends.get(key));
+  const describeEnd = (key: string) => (
+    <span>
+      <bdi>{key}</bdi> ends on {formatInstant(ends.get(key) ?? "")}
+    </span>
+  );
   return keys.length === 0 ? null : (
     <div class="target-ends small">
       {keys
@@ -58,17 +63,23 @@ export function TargetEnds({ editor, keys }: { editor: FlagEditor; keys: string[
         .map((key) => (
           <span key={key} class="inline">
             <Icon name="clock" />
-            <button class="link" type="button" onClick={() => editEnd(editor, keys, key)}>
-              <bdi>{key}</bdi> ends on {formatInstant(ends.get(key) ?? "")}
-            </button>
-            <button
-              class="btn quiet"
-              type="button"
-              aria-label={`Delete the end date of ${key}`}
-              onClick={() => setEnd(editor, key, undefined)}
-            >
-              ×
-            </button>
+            {editor.readOnly ? (
+              describeEnd(key)
+            ) : (
+              <>
+                <button class="link" type="button" onClick={() => editEnd(editor, keys, key)}>
+                  {describeEnd(key)}
+                </button>
+                <button
+                  class="btn quiet"
+                  type="button"
+                  aria-label={`Delete the end date of ${key}`}
+                  onClick={() => setEnd(editor, key, undefined)}
+                >
+                  ×
+                </button>
+              </>
+            )}
           </span>
         ))}
       {endless.length > 0 && (

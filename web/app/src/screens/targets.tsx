@@ -46,6 +46,7 @@ export function Targets({ editor, steps, adding }: { editor: FlagEditor; steps: 
           known={listsOf(variant, before).flatMap(targetKeys)}
           put={(kept, texts) => put([...keys.slice(0, kept), ...texts])}
           remove={(removed) => put(keys.filter((_, i) => i !== removed))}
+          readOnly={Boolean(readOnly)}
           wrong={Boolean(error)}
           focus={adding && variant === focused}
         />
@@ -55,9 +56,11 @@ export function Targets({ editor, steps, adding }: { editor: FlagEditor; steps: 
         {rulesBefore > 0 && (
           <p class="small muted">
             {rulesBefore === 1 ? "Rule 1 comes" : `Rules 1 to ${rulesBefore} come`} before these targets.{" "}
-            <button class="link" type="button" onClick={() => change(moveRule(flag, index, 0))}>
-              Move the targets first
-            </button>
+            {!readOnly && (
+              <button class="link" type="button" onClick={() => change(moveRule(flag, index, 0))}>
+                Move the targets first
+              </button>
+            )}
           </p>
         )}
         <ErrorMessage text={error} />
@@ -72,7 +75,7 @@ export function Targets({ editor, steps, adding }: { editor: FlagEditor; steps: 
     );
   };
   return shown.length === 0 ? null : (
-    <fieldset class="rule targets" aria-labelledby="targets" disabled={Boolean(readOnly)} title={readOnly}>
+    <fieldset class="rule targets" aria-labelledby="targets">
       <span class="n">
         <Icon name="person" />
       </span>

@@ -39,7 +39,6 @@ import { editEnd } from "./segment-end-date";
 import { Members } from "./segment-members";
 import { SegmentRequests } from "./segment-requests";
 import { SavedSegmentRules, SegmentRules } from "./segment-rules";
-import { Referrers } from "./segments";
 
 /** Every version contains all keys, so the history of a segment with more keys is loaded only on request. */
 const maxKeysWithHistory = 500;
@@ -91,6 +90,23 @@ function useDraftEffect(planned: SegmentWrite | undefined) {
     return written && { effect: effectOf(written).effect, warnings: warningsOf(written.receipt), proposed: written.proposed };
   }, [planned, waits]);
   return { preview, request: waits ? () => setRequested(planned) : undefined };
+}
+
+/** Referrers links to the flags and segments that use a segment. Names have the form "flag/checkout". */
+function Referrers({ names }: { names: string[] }) {
+  return (
+    <>
+      {names.map((name, i) => {
+        const [, kind, key = name] = /^(flag|segment)\/(.*)$/.exec(name) ?? [];
+        return (
+          <Fragment key={name}>
+            {i > 0 && ", "}
+            <a href={kind === "segment" ? screen({ at: "segments", segment: key }) : screen({ flag: key })}>{key}</a>
+          </Fragment>
+        );
+      })}
+    </>
+  );
 }
 
 export function Segment() {

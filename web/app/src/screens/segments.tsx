@@ -1,6 +1,7 @@
 // The segment list.
-import { Fragment } from "preact";
 import { href, navigate, query, screen } from "../address";
+import { segmentDraftOf } from "../draft";
+import { counted } from "../format";
 import { useLoaded } from "../loaded";
 import { ActionButton } from "../parts/act";
 import { Ago, Icon } from "../parts/basics";
@@ -8,21 +9,80 @@ import { LoadState } from "../parts/load-state";
 import { environment, currentEnv } from "../store";
 import { listSegments, newSegment } from "./segment-dialogs";
 
-/** Referrers links to the flags and segments that use a segment. Names have the form "flag/checkout". */
-export function Referrers({ names, limit = Infinity }: { names: string[]; limit?: number }) {
+type ListedSegment = Awaited<ReturnType<typeof listSegments>>[number];
+
+/** joinCounts lists the counts that are not zero, such as "2 keys, 1 rule". */
+const joinCounts = (...counts: [number, string][]) =>
+  counts
+    .filter(([count]) => count > 0)
+    .map(([count, noun]) => counted(count, noun))
+    .join(", ");
+
+function SegmentRow({ state: { segment = {}, referrers = [], updatedAt } = {}, included = 0, excluded = 0 }: ListedSegment) {
+  const { key = "", name, description, owner, rules = [] } = segment;
+  const note = name && name.toLowerCase().replaceAll(" ", "-") !== key ? name : description;
+  const segmentCount = referrers.filter((referrer) => referrer.startsWith("segment/")).length;
   return (
-    <>
-      {names.slice(0, limit).map((name, i) => {
-        const [, kind, key = name] = /^(flag|segment)\/(.*)$/.exec(name) ?? [];
-        return (
-          <Fragment key={name}>
-            {i > 0 && ", "}
-            <a href={kind === "segment" ? screen({ at: "segments", segment: key }) : screen({ flag: key })}>{key}</a>
-          </Fragment>
-        );
-      })}
-      {names.length > limit && ` and ${names.length - limit} more`}
-    </>
+    <tr class="flag">
+      <th scope="row">
+        <div class="flag-name">
+          <div class="flag-key">
+            <a href={screen({ at: "segments", segment: key })} title={key}>
+              {key}
+            </a>
+            {segmentDraftOf(currentEnv(), key) && <span class="badge wait">unsaved</span>}
+          </div>
+          {note && (
+            <span class="muted" title={note}>
+              {note}
+            </span>
+          )}
+        </div>
+      </th>
+      <td>{joinCounts([included, "key"], [rules.length, "rule"], [excluded, "exclusion"]) || <span class="muted">none</span>}</td>
+      <td>{joinCounts([referrers.length - segmentCount, "flag"], [segmentCount, "segment"]) || <span class="muted">unused</span>}</td>
+      <td class="owner" title={owner}>
+        {owner}
+      </td>
+      <td class="last">
+        <Ago at={updatedAt} /> {updatedAt && "ago"}
+      </td>
+    </tr>
+  );
+}
+
+function SegmentTable({ segments }: { segments: ListedSegment[] }) {
+  return (
+    <div>
+      <table class="table flags segments">
+        <caption class="hide">Segments</caption>
+        <colgroup>
+          <col />
+          <col class="c-members" />
+          <col class="c-used" />
+          <col class="c-owner" />
+          <col class="c-when" />
+        </colgroup>
+        <thead>
+          <tr>
+            <th scope="col">Segment</th>
+            <th scope="col">Members</th>
+            <th scope="col">Used by</th>
+            <th scope="col" class="owner">
+              Owner
+            </th>
+            <th scope="col" class="last">
+              Last change
+            </th>
+          </tr>
+        </thead>
+        <tbody>
+          {segments.map((listed) => (
+            <SegmentRow key={listed.state?.segment?.key} {...listed} />
+          ))}
+        </tbody>
+      </table>
+    </div>
   );
 }
 
@@ -54,63 +114,23 @@ export function Segments() {
         </div>
       )}
       {Boolean(list.data?.length) && (
-        <div class="filters">
-          <div class="find">
-            <Icon name="search" />
-            <input
-              id="filter"
-              type="search"
-              aria-label="Filter segments"
-              placeholder="Key, name or owner"
-              value={text}
-              onInput={(e) => navigate(href({ find: e.currentTarget.value || undefined }), true)}
-            />
+        <div class="panel flag-list">
+          <div class="filters">
+            <div class="find">
+              <Icon name="search" />
+              <input
+                id="filter"
+                type="search"
+                aria-label="Filter segments"
+                placeholder="Key, name or owner"
+                value={text}
+                onInput={(e) => navigate(href({ find: e.currentTarget.value || undefined }), true)}
+              />
+            </div>
+            {shown.length === 0 && <p class="muted">No segments match “{text}”.</p>}
           </div>
-          {shown.length === 0 && <p class="muted">No segments match “{text}”.</p>}
+          {shown.length > 0 && <SegmentTable segments={shown} />}
         </div>
-      )}
-      {shown.length > 0 && (
-        <table class="table wraps">
-          <thead>
-            <tr>
-              <th scope="col">Segment</th>
-              <th scope="col" class="num">
-                Included
-              </th>
-              <th scope="col" class="num who">
-                Excluded
-              </th>
-              <th scope="col" class="num who">
-                Rules
-              </th>
-              <th scope="col">Used by</th>
-              <th scope="col" class="who">
-                Owner
-              </th>
-              <th scope="col" class="who">
-                Changed
-              </th>
-            </tr>
-          </thead>
-          <tbody>
-            {shown.map(({ state: { segment = {}, referrers, updatedAt } = {}, included = 0, excluded = 0 }) => (
-              <tr key={segment.key}>
-                <th scope="row">
-                  <a href={screen({ at: "segments", segment: segment.key })}>{segment.key}</a>
-                  <span class="muted small what">{segment.name || segment.description}</span>
-                </th>
-                <td class="num">{included.toLocaleString("en")}</td>
-                <td class="num who">{excluded.toLocaleString("en")}</td>
-                <td class="num who">{segment.rules?.length ?? 0}</td>
-                <td>{referrers?.length ? <Referrers names={referrers} limit={3} /> : <span class="muted">unused</span>}</td>
-                <td class="who">{segment.owner}</td>
-                <td class="who">
-                  <Ago at={updatedAt} />
-                </td>
-              </tr>
-            ))}
-          </tbody>
-        </table>
       )}
     </>
   );

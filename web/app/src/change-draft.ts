@@ -103,7 +103,7 @@ export async function editItem(change: ChangeJson, { kind, key = "", ...item }: 
 
 /**
  * proposalFor returns how a draft is proposed. It fails if the draft's request has changed, so that no other edit is overwritten.
- * Set rename if the title repeats values that the edit can change.
+ * Set rename if the title repeats values that the edit can change. A typed title takes precedence.
  */
 export async function proposalFor(request: EditedRequest | undefined, title: string, rename = false): Promise<Proposal> {
   if (!request) {
@@ -115,5 +115,5 @@ export async function proposalFor(request: EditedRequest | undefined, title: str
       "Nothing was proposed: the request was edited or closed after you opened this draft. Discard the draft, and open the request again.",
     );
   }
-  return { replaces: request.id, whole: request.whole, title: rename ? title : undefined };
+  return { replaces: request.id, whole: request.whole, title: request.newTitle?.trim() || (rename ? title : undefined) };
 }

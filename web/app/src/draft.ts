@@ -17,7 +17,11 @@ export interface EditedRequest {
   until?: FlagJson["until"];
   /** The title describes the earlier edits, so it is replaced. */
   hasGeneratedTitle?: boolean;
+  /** The title that the user has typed. Unless it is blank, it replaces the title. */
+  newTitle?: string;
 }
+
+export const withTitle = (request: EditedRequest | undefined, newTitle: string | undefined) => request && { ...request, newTitle };
 
 /** When a draft takes effect. The times are local, as they are typed. */
 export interface Timing {

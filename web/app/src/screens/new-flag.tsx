@@ -5,7 +5,7 @@ import type { ProblemJson } from "../api/hoist/v1/common_pb";
 import type { FlagJson } from "../api/hoist/v1/flag_pb";
 import { navigate, screen } from "../address";
 import { proposalFor } from "../change-draft";
-import type { EditedRequest } from "../draft";
+import { type EditedRequest, withTitle } from "../draft";
 import { validateFlag } from "../flag-editor";
 import { keyFromName, uniqueName, withoutTargeting } from "../flag-edits";
 import { listNames } from "../format";
@@ -21,7 +21,7 @@ import { checkKey, parseValue } from "../values";
 import { dryRun, isProtected, launchesNeedApproval, showProposal, write } from "../write";
 import { WriteEffect } from "./effect";
 import { JsonField } from "./json-field";
-import { EditedRequestNote } from "./edited-request";
+import { EditedRequestFields } from "./edited-request";
 import { DescriptionField, DetailFields } from "./flag-details";
 
 interface Form {
@@ -331,13 +331,14 @@ export function editNewFlag(
     : initialVariants(type);
   const form = signal<Form>({ details, key, config: kind === "config", type, value: textOf(value), ...rows, envs: [env], problems: [] });
   const change: Change = (fields) => (form.value = { ...form.value, problems: [], ...fields });
+  const edited = signal(request);
   openDialog({
     title: `New flag in ${env}`,
     wide: true,
     more: () => (
       <>
         <Fields form={form.value} change={change} />
-        <EditedRequestNote request={request} />
+        <EditedRequestFields request={edited.value} rename={(title) => (edited.value = withTitle(request, title))} generatesTitle />
       </>
     ),
     action: request || isProtected(env) ? "Propose" : "Create",
@@ -345,7 +346,7 @@ export function editNewFlag(
       const sent = form.value;
       await checkForm(sent, [env], change);
       const { flag } = parseForm(sent);
-      if (!showProposal(await createFlag(env, flag, { request }), Boolean(request))) {
+      if (!showProposal(await createFlag(env, flag, { request: edited.value }), Boolean(request))) {
         navigate(screen({ env, flag: flag.key }));
       }
       done();

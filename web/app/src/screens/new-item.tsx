@@ -7,11 +7,12 @@ import type { SegmentJson } from "../api/hoist/v1/segment_pb";
 import { proposalFor, requestOf } from "../change-draft";
 import { routeOf, scheduleOf } from "../change-forms";
 import { decodeRecord } from "../diff";
+import { withTitle } from "../draft";
 import { Advanced } from "../parts/basics";
 import { errorText, openDialog } from "../parts/dialog";
 import { ListField, TextField } from "../parts/fields";
 import { dryRun, type Proposal, showProposal, write, type Written } from "../write";
-import { EditedRequestNote } from "./edited-request";
+import { EditedRequestFields } from "./edited-request";
 import { WriteEffect } from "./effect";
 import { createDetailsForm } from "./segment-dialogs";
 import { SegmentRules } from "./segment-rules";
@@ -117,6 +118,7 @@ export function editNewItem(change: ChangeJson, item: ChangedItemJson, done: () 
   const env = change.environment ?? "";
   const request = requestOf(change, change.items?.length === 1);
   const form = createItemForm(env, item);
+  const edited = signal(request);
   const isRoute = item.kind === "route";
   openDialog({
     title: isRoute ? `Route ${item.key}` : `New ${item.kind === "schedule" ? "schedule of" : item.kind} ${item.key}`,
@@ -126,12 +128,12 @@ export function editNewItem(change: ChangeJson, item: ChangedItemJson, done: () 
     more: () => (
       <>
         {form.render()}
-        <EditedRequestNote request={request} />
+        <EditedRequestFields request={edited.value} rename={(title) => (edited.value = withTitle(request, title))} />
       </>
     ),
     action: "Propose",
     act: async () => {
-      const { receipt } = await form.send(request ? await proposalFor(request, "") : { title: change.title ?? "", always: true });
+      const { receipt } = await form.send(request ? await proposalFor(edited.value, "") : { title: change.title ?? "", always: true });
       showProposal(receipt, Boolean(request));
       done();
     },

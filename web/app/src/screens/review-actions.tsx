@@ -129,7 +129,14 @@ function confirmReviewers(change: ChangeJson, done: () => void): void {
   });
 }
 
-function confirmObjection(change: ChangeJson, move: "request-changes" | "reject", comment: string, done: () => void): void {
+/** confirmObjection calls sent once the comment is stored, and done after every attempt. */
+function confirmObjection(
+  change: ChangeJson,
+  move: "request-changes" | "reject",
+  comment: string,
+  sent: () => void,
+  done: () => void,
+): void {
   const author = actorName(change.author);
   openDialog({
     title: move === "reject" ? "Reject this request?" : "Request changes",
@@ -142,6 +149,7 @@ function confirmObjection(change: ChangeJson, move: "request-changes" | "reject"
     danger: move === "reject",
     act: async (text) => {
       await send(change, move, text).finally(done);
+      sent();
       toast.value = { text: `${results[move]}: ${change.title}` };
     },
   });
@@ -266,7 +274,7 @@ export function ReviewActions({ change, promotion, acknowledge, edited, done }: 
   };
   const objection = (move: "request-changes" | "reject", label: string) =>
     allows(change, move) &&
-    !obstacle && { verb: `change.${move}` as const, label, run: () => confirmObjection(change, move, comment, done) };
+    !obstacle && { verb: `change.${move}` as const, label, run: () => confirmObjection(change, move, comment, () => setComment(""), done) };
   // A further approval can schedule a request that would otherwise stop an earlier one.
   const approvalHelps = !isBlocked(change) || (change.status === "APPROVED" && startsLater(change));
   const mayApprove = allows(change, "approve") && acceptsApproval(change) && approvalHelps && !acknowledge;

@@ -8,7 +8,7 @@ import { query, screen } from "../address";
 import { proposalFor } from "../change-draft";
 import { expandDraft, withoutKeys } from "../compact-draft";
 import { summarizeDiff } from "../diff";
-import { keepSegment, saveSubject, type SegmentDraft, segmentDraftOf } from "../draft";
+import { keepSegment, saveSubject, type SegmentDraft, segmentDraftOf, withTitle } from "../draft";
 import { incompleteClauses } from "../draft-edits";
 import { counted } from "../format";
 import { editMembers, type MemberList } from "../member-edit";
@@ -33,7 +33,7 @@ import { DraftBar } from "./draft-bar";
 import { effectOf, PreviewedEffect, usePreview, withoutStale } from "./effect";
 import { SegmentHistory } from "./history";
 import { MergeNotice } from "./merge-notice";
-import { EditedRequestNote } from "./edited-request";
+import { EditedRequestFields } from "./edited-request";
 import { deleteSegment, editDetails, findSegment } from "./segment-dialogs";
 import { editEnd } from "./segment-end-date";
 import { Members } from "./segment-members";
@@ -344,7 +344,10 @@ function SegmentEditor({ env, segmentKey: key }: { env: string; segmentKey: stri
                   apply={(segment) => setDraft(segment, state)}
                 />
               )}
-              <EditedRequestNote request={stored.request} />
+              <EditedRequestFields
+                request={stored.request}
+                rename={(title) => keepSegment(env, key, { ...stored, request: withTitle(stored.request, title) })}
+              />
             </>
           }
           when={<WhenField id="segment-start" later={later} change={(time) => keepSegment(env, key, { ...stored, later: time })} />}

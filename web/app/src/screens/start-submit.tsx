@@ -13,7 +13,7 @@ import { ErrorMessage, TextField } from "../parts/fields";
 import { whenError, WhenField } from "../parts/when-field";
 import type { Owned } from "../scope";
 import { showProposal, write, writeAt } from "../write";
-import { EditedRequestNote } from "./edited-request";
+import { EditedRequestFields } from "./edited-request";
 
 async function startNow(request: StartRolloutRequestJson, title: string, edited?: EditedRequest): Promise<void> {
   const { rollout, receipt, warnings = [] } = await write("RolloutService/Start", request, await proposalFor(edited, title, true));
@@ -53,6 +53,8 @@ interface Props {
   proposes: boolean;
   /** The change request that the form replaces. */
   edited?: EditedRequest;
+  /** Stores the typed title of that request. */
+  rename?: (title: string) => void;
   /** The typed start time, or undefined to start now. */
   later: string | undefined;
   setLater: (later: string | undefined) => void;
@@ -76,6 +78,7 @@ export function StartPanel({
   blocker: given,
   proposes,
   edited,
+  rename,
   later,
   setLater,
   reason: [comment, setComment],
@@ -124,7 +127,7 @@ export function StartPanel({
           </Fact>
         </ul>
       )}
-      <EditedRequestNote request={edited} />
+      <EditedRequestFields request={edited} rename={(text) => rename?.(text)} generatesTitle />
       <TextField id="why" label="Reason" value={comment} change={setComment} />
       <WhenField id="start-time" later={later} change={setLater} />
       <ErrorMessage text={error} reveal />

@@ -10,6 +10,7 @@ import { query, screen } from "../address";
 import { requestOf } from "../change-draft";
 import { proposedRollout } from "../change-forms";
 import { decodeRecord } from "../diff";
+import { withTitle } from "../draft";
 import { counted } from "../format";
 import { useLoaded } from "../loaded";
 import { toLocalInput } from "../local-time";
@@ -83,6 +84,8 @@ interface Input {
   keepsMetrics?: boolean;
   chosen?: ReturnType<typeof selection>;
   later?: string;
+  /** The typed title of the edited request. */
+  title?: string;
   comment: string;
 }
 
@@ -495,7 +498,8 @@ function StartForm({ state, catalog, change, live }: StartFormProps) {
             title={`Roll out ${target.flag}: ${target.variant ?? valueText(target.value)}`}
             blocker={blockers.find(Boolean) || previewBlocker || ""}
             proposes={proposes}
-            edited={edited}
+            edited={withTitle(edited, draft.values.title)}
+            rename={(title) => draft.update({ title })}
             later={later}
             setLater={(time) =>
               setLater(time && later === undefined && Number.isFinite(thaw) ? toLocalInput(new Date(thaw + 60_000).toISOString()) : time)

@@ -5,7 +5,7 @@ import type { TemplateJson } from "../api/hoist/v1/template_pb";
 import { navigate, screen } from "../address";
 import { requestOf } from "../change-draft";
 import { proposedTemplate } from "../change-forms";
-import type { EditedRequest } from "../draft";
+import { type EditedRequest, withTitle } from "../draft";
 import { useLoaded } from "../loaded";
 import { ActionButton } from "../parts/act";
 import { errorText } from "../parts/dialog";
@@ -16,7 +16,7 @@ import { LoadState } from "../parts/load-state";
 import { isWritePending } from "../pending-writes";
 import { expandSteps, newPlanForm, planError, planFormOf, planOf, presets } from "../plan";
 import { showProposal, templatesNeedApproval } from "../write";
-import { EditedRequestNote } from "./edited-request";
+import { EditedRequestFields } from "./edited-request";
 import { type Catalog, createOutcomeMetrics, loadCatalog } from "./start-data";
 import { EditMetrics } from "./start-metrics";
 import { PlanCard, PlanOptions, Timeline } from "./start-steps";
@@ -38,12 +38,14 @@ function Form({ catalog, stored, proposed, request }: Loaded) {
     description: initial?.description ?? "",
     isDefault: initial ? Boolean(initial.default) : templates.length === 0,
     form: initial ? planFormOf(initial) : newPlanForm(),
+    title: undefined as string | undefined,
     text: undefined as string | undefined,
     // A restored draft must not overwrite a version that was saved in the meantime.
     revision: stored?.revision ?? "0",
   }));
   const [key, setKey] = draft.field("key");
   const [description, setDescription] = draft.field("description");
+  const [title, setTitle] = draft.field("title");
   const [isDefault, setDefault] = draft.field("isDefault");
   const [form, setForm] = draft.field("form");
   /** The plan as text, once the user has switched to it. */
@@ -84,7 +86,7 @@ function Form({ catalog, stored, proposed, request }: Loaded) {
         env,
         { key: key.trim(), description: description.trim(), default: isDefault, plan },
         draft.values.revision,
-        request,
+        withTitle(request, title),
       );
       draft.discard();
       if (!showProposal({ changeId: review }, Boolean(request))) {
@@ -167,7 +169,7 @@ function Form({ catalog, stored, proposed, request }: Loaded) {
             </span>
           </label>
           {templatesNeedApproval(env) && <p class="small muted">Templates in {env} change only through a change request.</p>}
-          <EditedRequestNote request={request} />
+          <EditedRequestFields request={withTitle(request, title)} rename={setTitle} generatesTitle />
           <ErrorMessage text={error} reveal />
           {conflict && (
             <a class="small" href={`./${screen({ template: key })}`} target="_blank" rel="noreferrer">

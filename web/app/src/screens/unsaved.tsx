@@ -4,7 +4,7 @@ import { api } from "../api";
 import { warningsOf } from "../problems";
 import type { FlagStateJson } from "../api/hoist/v1/flag_pb";
 import { summarizeDiff } from "../diff";
-import { type Draft, keepDraft, same } from "../draft";
+import { type Draft, keepDraft, same, withTitle } from "../draft";
 import { draftProblems } from "../draft-edits";
 import { definitionOf } from "../draft-schedules";
 import { mergeFlag } from "../merge";
@@ -18,7 +18,7 @@ import { MergeNotice } from "./merge-notice";
 import { DraftBar } from "./draft-bar";
 import { effectOf, type Preview, PreviewedEffect, usePreview, withoutStale } from "./effect";
 import { affectedText, Impact, useImpactPreview } from "./impact";
-import { EditedRequestNote } from "./edited-request";
+import { EditedRequestFields } from "./edited-request";
 import { cancelsRequest, dryRunDraft, timingProblem } from "../draft-save";
 import { ReachNotice } from "./draft-reach";
 import { DraftTiming } from "./draft-timing";
@@ -67,7 +67,16 @@ function ConcurrentEdit({ env, draft, state }: { env: string; draft: Draft; stat
 export function useDraftCheck(env: string, draft: Draft | undefined): Preview<Written | undefined> {
   const isComplete = draft && draftProblems(draft.flag, draft.base.flag).length === 0 && !timingProblem(env, draft);
   const input =
-    isComplete && JSON.stringify({ ...draft, base: draft.base.revision, comment: "", problems: [], error: "", unconfirmed: false });
+    isComplete &&
+    JSON.stringify({
+      ...draft,
+      base: draft.base.revision,
+      request: draft.request?.id,
+      comment: "",
+      problems: [],
+      error: "",
+      unconfirmed: false,
+    });
   const check = usePreview(async () => (isComplete ? dryRunDraft(env, draft) : undefined), [input]);
   return isComplete ? check : { pending: false };
 }
@@ -140,7 +149,12 @@ export function Unsaved({ env, state, draft, check, busy, save }: UnsavedProps) 
               )}
             </ul>
             {overtaken && <ConcurrentEdit env={env} draft={draft} state={state} />}
-            {!cancelsRequest(draft) && <EditedRequestNote request={draft.request} />}
+            {!cancelsRequest(draft) && (
+              <EditedRequestFields
+                request={draft.request}
+                rename={(title) => keepDraft(env, key, { ...draft, request: withTitle(draft.request, title) })}
+              />
+            )}
           </>
         }
         when={<DraftTiming draft={draft} change={(timing) => keepDraft(env, key, { ...draft, ...timing, error: undefined })} />}

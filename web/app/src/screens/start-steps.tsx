@@ -60,7 +60,23 @@ function SegmentChoice({ env, step, value, change }: { env: string; step: number
   );
 }
 
-function EditSteps({ env, steps, change }: { env: string; steps: StepForm[]; change: (steps: StepForm[]) => void }) {
+/** StepProblem is shown at the percentage of the step with the index. */
+export interface StepProblem {
+  index: number;
+  text: string;
+}
+
+function EditSteps({
+  env,
+  steps,
+  problem,
+  change,
+}: {
+  env: string;
+  steps: StepForm[];
+  problem?: StepProblem;
+  change: (steps: StepForm[]) => void;
+}) {
   const put = (i: number, next: Partial<StepForm>) => change(steps.map((s, j) => (j === i ? { ...s, ...next } : s)));
   const rings = steps.filter((s) => s.segment !== undefined).length;
   const addPercentage = () => {
@@ -89,6 +105,8 @@ function EditSteps({ env, steps, change }: { env: string; steps: StepForm[]; cha
                     <input
                       inputMode="decimal"
                       aria-label={`Percentage of step ${i + 1}`}
+                      aria-invalid={problem?.index === i}
+                      aria-describedby={problem?.index === i ? "step-problem" : undefined}
                       value={s.weight}
                       onInput={(e) => put(i, { weight: e.currentTarget.value })}
                     />
@@ -115,6 +133,7 @@ function EditSteps({ env, steps, change }: { env: string; steps: StepForm[]; cha
           ))}
         </tbody>
       </table>
+      <ErrorMessage id="step-problem" text={problem?.text} />
       <div class="btns">
         <button class="btn" type="button" onClick={addPercentage}>
           <Icon name="plus" />
@@ -140,16 +159,18 @@ export function Timeline({
   change,
   start,
   minWeight,
+  problem,
 }: {
   env: string;
   form: PlanForm;
   change: (form: PlanForm) => void;
   start?: number;
   minWeight?: number;
+  problem?: StepProblem;
 }) {
   const [opened, setOpened] = useState(false);
   const error = form.steps ? stepsError(form.steps) : "";
-  const editing = opened || error !== "";
+  const editing = opened || error !== "" || problem !== undefined;
   const steps = withMinWeight(stepsOf(form), minWeight);
   return (
     <div class="stack">
@@ -167,6 +188,7 @@ export function Timeline({
         <EditSteps
           env={env}
           steps={form.steps}
+          problem={error ? undefined : problem}
           change={(edited) => {
             setOpened(true);
             change({ ...form, steps: edited });

@@ -54,7 +54,7 @@ import { type Catalog, createOutcomeMetrics, loadCatalog, queryRunner } from "./
 import { ChooseFlag, flagBlocker, StartFromFile } from "./start-flag";
 import { EditMetrics, MetricTable } from "./start-metrics";
 import { describeCounting, expectsRequests, OverviewFacts, startWarningsOf, useApplications, useStartPreview } from "./start-preview";
-import { PlanCard, PlanOptions, Timeline } from "./start-steps";
+import { PlanCard, PlanOptions, type StepProblem, Timeline } from "./start-steps";
 import { StartPanel } from "./start-submit";
 import { saveAsTemplate } from "./template-actions";
 import { formatValue, validateConfigValue, ValueChanges } from "./value-dialogs";
@@ -237,13 +237,13 @@ async function loadRunning(env: string, flag: string): Promise<RolloutJson | und
   return id ? (await api.read("RolloutService/Get", { environment: env, id })).rollout : undefined;
 }
 
-/** passedStepError returns why a custom step will not run in a rollout that starts at a weight, or "". */
-function passedStepError({ steps = [] }: PlanForm, minWeight: number, isSuperseding: boolean): string {
-  const isPreset = presets.some((p) => JSON.stringify(p.steps) === JSON.stringify(steps)); // the timeline omits its passed steps
-  const at = isPreset ? -1 : steps.findIndex((s) => s.segment === undefined && parsePercent(s.weight) < minWeight);
-  return at < 0
-    ? ""
-    : `Step ${at + 1} will not run, because ${percent(minWeight)} already get the variant. Remove it${isSuperseding ? ", or lower the rollout with Abort" : ""}.`;
+/** findPassedStep returns the first custom step that will not run in a rollout that starts at a weight. */
+function findPassedStep({ steps = [] }: PlanForm, minWeight: number, remedy: string): StepProblem | undefined {
+  const isPreset = presets.some((p) => p.steps === steps); // the timeline omits its passed steps
+  const index = isPreset ? -1 : steps.findIndex((s) => s.segment === undefined && parsePercent(s.weight) < minWeight);
+  return index < 0
+    ? undefined
+    : { index, text: `Step ${index + 1} will not run, because ${percent(minWeight)} already get the variant. Remove it. ${remedy}` };
 }
 
 /** loadRequest returns the change request whose rollout of a flag the form edits. */
@@ -307,6 +307,10 @@ function StartForm({ state, catalog, change, live }: StartFormProps) {
   const running = rolloutsOf(env, target.flag).find((r) => (r.seat || "default") === target.controls);
   const minWeight = Math.max(splitWeight ?? 0, supersede && running ? supersededWeight(running, target, stepsOf(form)) : 0);
   const steps = withMinWeight(stepsOf(form), minWeight);
+  const remedy =
+    supersede && running ? "Only Abort lowers the percentage of a running rollout." : "To lower the percentage, edit the flag.";
+  const passedStep = chosen ? undefined : findPassedStep(form, minWeight, remedy);
+  const hasLowerSteps = stepsOf(form).some((s) => s.kind === "setWeight" && Number(s.weight ?? 0) < minWeight);
   const start = later ? Date.parse(later) || undefined : Date.now();
   const allAt = planError(form) ? undefined : plannedTimes(steps, start)[stagesOf(steps).at(-1)?.first ?? 0];
   const watched = chosen?.template.metrics ?? [
@@ -333,7 +337,7 @@ function StartForm({ state, catalog, change, live }: StartFormProps) {
     chosen &&
       !templates.some(isChosen) &&
       `The template ${chosen.template.key} was changed or deleted after you chose it. Choose the steps again.`,
-    chosen ? "" : planError(form) || passedStepError(form, minWeight, supersede),
+    chosen ? "" : planError(form) || passedStep?.text,
     running && !supersede && "Another rollout controls this audience. Supersede it, or abort it first.",
     freezes.length > 0 && later === undefined && !proposes && !edited && "No rollout starts during a freeze. Select “Later”.",
     applications.pending && checking,
@@ -426,7 +430,12 @@ function StartForm({ state, catalog, change, live }: StartFormProps) {
                 <Ladder steps={steps} times={plannedTimes(steps, start)} labelsOnly />
               </div>
             ) : (
-              <Timeline env={env} form={custom} change={setCustom} start={start} minWeight={minWeight} />
+              <Timeline env={env} form={custom} change={setCustom} start={start} minWeight={minWeight} problem={passedStep} />
+            )}
+            {hasLowerSteps && !passedStep && (
+              <p class="note">
+                Steps below {percent(minWeight)} will not run, because that percentage already gets the variant. {remedy}
+              </p>
             )}
           </Section>
           <Section n={3} title="Metrics" note={`If a metric fails more often than tolerated, the rollout ${failureAction} automatically.`}>

@@ -46,7 +46,7 @@ function RolloutBypass({ of, action }: { of: EnvironmentJson[]; /** The label of
     .filter((e) => policyGaps(e.policy).some((gap) => gap.field === "rollouts") && !missingRole("environment.policy", e.key))
     .map((e) => e.key ?? "");
   return keys.length === 0 ? null : (
-    <div class="note loud">
+    <div class="note">
       <Icon name="warn" />
       <div>
         <b>Rollouts bypass approval in {listNames(keys)}.</b> To require it, choose {action}, or run{" "}

@@ -51,8 +51,9 @@ function Details({ flag }: { flag: FlagJson }) {
     Description: flag.description,
     Owner: flag.owner,
     Tags: flag.tags?.join(", "),
-    Expires: flag.expires && formatDay(flag.expires),
-    "Client-side SDKs": flag.clientVisible ? "Visible" : "Not visible",
+    Temporary: flag.temporary ? "Yes" : "No",
+    "Expiry date": flag.expires && formatDay(flag.expires),
+    "Client-side SDKs": flag.clientVisible ? "Available" : "Not available",
     ...(flag.kind !== "config" && { "Off variant": flag.off || "default in code" }),
   };
   return (

@@ -169,10 +169,10 @@ function Details({ rollout: r, series, error, put }: DetailsProps) {
             {r.seat?.startsWith("rule:") && ` It applies to the users who match rule ${seatName(env, r)}.`}
           </p>
         </div>
-        {(mainMoves(r).length > 0 || r.killCommand) && !isReadOnly(env) && (
+        {(mainMoves(r).length > 0 || r.killCommand) && (
           <div class="btns thumb">
             {r.killCommand && <KillSwitch env={env} flag={r.flag ?? ""} />}
-            {r.editCommand && (
+            {r.editCommand && !isReadOnly(env) && (
               <a class="btn" href={screen({ flag: r.flag })}>
                 Edit the flag
               </a>
@@ -183,7 +183,7 @@ function Details({ rollout: r, series, error, put }: DetailsProps) {
               <MoveButton key={all.length - i} rollout={r} move={move} then={then} />
             ))}
             {live && <KillSwitch env={env} flag={r.flag ?? ""} />}
-            {live && (
+            {live && !isReadOnly(env) && (
               <ActionMenu>
                 <MoveButton rollout={r} move="skip" then={then} quiet />
                 <MoveButton rollout={r} move="promote-full" then={then} quiet />

@@ -15,7 +15,7 @@ type ListedSegment = Awaited<ReturnType<typeof listSegments>>[number];
 const joinCounts = (...counts: [number, string][]) =>
   counts
     .filter(([count]) => count > 0)
-    .map(([count, noun]) => counted(count, noun))
+    .map(([count, noun]) => counted(count, noun).replace(" ", "\u00a0"))
     .join(", ");
 
 function SegmentRow({ state: { segment = {}, referrers = [], updatedAt } = {}, included = 0, excluded = 0 }: ListedSegment) {
@@ -27,9 +27,7 @@ function SegmentRow({ state: { segment = {}, referrers = [], updatedAt } = {}, i
       <th scope="row">
         <div class="flag-name">
           <div class="flag-key">
-            <a href={screen({ at: "segments", segment: key })} title={key}>
-              {key}
-            </a>
+            <a href={screen({ at: "segments", segment: key })}>{key}</a>
             {segmentDraftOf(currentEnv(), key) && <span class="badge wait">unsaved</span>}
           </div>
           {note && (

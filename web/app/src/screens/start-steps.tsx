@@ -1,4 +1,5 @@
 // The steps of a plan: the cards that choose them, their timeline, and the table that edits them.
+import { Fragment } from "preact";
 import { useState } from "preact/hooks";
 import { api } from "../api";
 import type { RolloutStepJson } from "../api/hoist/v1/rollout_pb";
@@ -98,42 +99,50 @@ function EditSteps({
         </thead>
         <tbody>
           {steps.map((s, i) => (
-            <tr key={i}>
-              <td>
-                {s.segment === undefined ? (
-                  <span class="inline">
-                    <input
-                      inputMode="decimal"
-                      aria-label={`Percentage of step ${i + 1}`}
-                      aria-invalid={problem?.index === i}
-                      aria-describedby={problem?.index === i ? "step-problem" : undefined}
-                      value={s.weight}
-                      onInput={(e) => put(i, { weight: e.currentTarget.value })}
-                    />
-                    %
-                  </span>
-                ) : (
-                  <SegmentChoice env={env} step={i + 1} value={s.segment} change={(segment) => put(i, { segment })} />
-                )}
-              </td>
-              <td>
-                <input aria-label={`Duration of step ${i + 1}`} value={s.wait} onInput={(e) => put(i, { wait: e.currentTarget.value })} />
-              </td>
-              <td class="num">
-                <button
-                  class="btn quiet"
-                  type="button"
-                  aria-label={`Remove step ${i + 1}`}
-                  onClick={() => change(steps.filter((_, j) => j !== i))}
-                >
-                  Remove
-                </button>
-              </td>
-            </tr>
+            <Fragment key={i}>
+              <tr>
+                <td>
+                  {s.segment === undefined ? (
+                    <span class="inline">
+                      <input
+                        inputMode="decimal"
+                        aria-label={`Percentage of step ${i + 1}`}
+                        aria-invalid={problem?.index === i}
+                        aria-describedby={problem?.index === i ? "step-problem" : undefined}
+                        value={s.weight}
+                        onInput={(e) => put(i, { weight: e.currentTarget.value })}
+                      />
+                      %
+                    </span>
+                  ) : (
+                    <SegmentChoice env={env} step={i + 1} value={s.segment} change={(segment) => put(i, { segment })} />
+                  )}
+                </td>
+                <td>
+                  <input aria-label={`Duration of step ${i + 1}`} value={s.wait} onInput={(e) => put(i, { wait: e.currentTarget.value })} />
+                </td>
+                <td class="num">
+                  <button
+                    class="btn quiet"
+                    type="button"
+                    aria-label={`Remove step ${i + 1}`}
+                    onClick={() => change(steps.filter((_, j) => j !== i))}
+                  >
+                    Remove
+                  </button>
+                </td>
+              </tr>
+              {problem?.index === i && (
+                <tr class="wraps">
+                  <td colSpan={3}>
+                    <ErrorMessage id="step-problem" text={problem.text} />
+                  </td>
+                </tr>
+              )}
+            </Fragment>
           ))}
         </tbody>
       </table>
-      <ErrorMessage id="step-problem" text={problem?.text} />
       <div class="btns">
         <button class="btn" type="button" onClick={addPercentage}>
           <Icon name="plus" />

@@ -239,7 +239,7 @@ async function loadRunning(env: string, flag: string): Promise<RolloutJson | und
 
 /** findPassedStep returns the first custom step that will not run in a rollout that starts at a weight. */
 function findPassedStep({ steps = [] }: PlanForm, minWeight: number, remedy: string): StepProblem | undefined {
-  const isPreset = presets.some((p) => p.steps === steps); // the timeline omits its passed steps
+  const isPreset = presets.some((p) => JSON.stringify(p.steps) === JSON.stringify(steps)); // the timeline omits its passed steps
   const index = isPreset ? -1 : steps.findIndex((s) => s.segment === undefined && parsePercent(s.weight) < minWeight);
   return index < 0
     ? undefined

@@ -48,7 +48,11 @@ test("start: begins from the running plan, and rejects a step that will not run"
   assert.equal(await page.getByLabel("Bucket by").inputValue(), "account");
   await button(page, "Change the steps").click();
   await typeInto(page.getByRole("textbox", { name: /percent/i }).first(), "10");
-  await page.getByText(/Step 1 will not run, because 25/).waitFor();
+  const steps = page.getByRole("region", { name: "Steps" });
+  await steps.getByText(/Step 1 will not run, because 25.*Only Abort lowers/).waitFor();
+  assert.equal(await page.getByLabel("Percentage of step 1").getAttribute("aria-invalid"), "true");
+  await page.getByLabel("Gradual").check();
+  await steps.getByText(/Steps below 25.% will not run.*Only Abort lowers/).waitFor();
 });
 
 test("draft: names the launch that it empties, which the timeline then marks", async (t) => {

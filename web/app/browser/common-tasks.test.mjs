@@ -490,23 +490,9 @@ test("Activity: kill and freeze on a phone", async (t) => {
   await page.getByRole("button", { name: "Freeze dev", exact: true }).waitFor();
 });
 
-test("permissions: a viewer sees disabled buttons with the required role", async (t) => {
+test("permissions: a viewer learns which role can list members", async (t) => {
   const { secret } = await call("TokenService/Create", { kind: "adm", role: "viewer", owner: "vera", name: "vera" });
-  const { page } = await open(t, "?env=dev&flag=checkout", { token: secret });
-  const kill = page.getByRole("button", { name: "Kill needs operator" });
-  assert.equal(await kill.getAttribute("aria-disabled"), "true");
-  await kill.click({ force: true }); // otherwise Playwright waits for the button to be enabled
-  await page.getByRole("status").getByText("Requires the operator role in dev.").waitFor();
-  assert.equal(await page.getByRole("dialog").count(), 0);
-  await page.getByRole("button", { name: "Add a rule needs editor" }).waitFor();
-  await page.setViewportSize({ width: 375, height: 720 });
-  assert.ok(
-    await page.evaluate("document.documentElement.scrollWidth <= innerWidth"),
-    "the names of the roles make the page wider than a phone",
-  );
-  await page.setViewportSize({ width: 1440, height: 900 });
-  await page.getByRole("navigation", { name: "Screens" }).getByRole("link", { name: "Settings" }).click();
-  await page.getByRole("button", { name: "New environment needs admin" }).waitFor();
+  const { page } = await open(t, "?env=dev&at=settings", { token: secret });
   await page.getByRole("link", { name: "Members" }).click();
   await page.getByText("Listing members requires the admin role").waitFor();
 });

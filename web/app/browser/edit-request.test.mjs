@@ -44,7 +44,7 @@ before(async () => {
       ...["returned", "conflict", "rejected", "first", "second", "timed", "deleted", "kept", "tested", "live", "extra"].map((key) =>
         flag(key),
       ),
-      ...["recurring", "routed", "reverted"].map((key) => flag(key)),
+      ...["recurring", "routed", "reverted", "renamed", "objected"].map((key) => flag(key)),
       ...["launch", "guarded", "overtaken", "cancelled"].map((key) => flag(key, { enabled: false, default: { variant: "on" } })),
     ],
     segments: [{ key: "vip", include: ["a"] }],
@@ -84,6 +84,37 @@ test("edit: merges a returned request with a later write, and keeps the discussi
     ["on", "on"],
   );
   assert.equal((await hoist.call("FlagService/Get", { key: "returned" })).state.flag.description, "Later");
+});
+
+test("edit: changes the title of a request, also without another edit", async (t) => {
+  const edits = [
+    ["FlagService/Put", { flag: flag("renamed", rulesForPlans("pro")) }],
+    ["SegmentService/Put", { segment: { key: "renamed", include: ["a"] } }],
+    ["SegmentService/EditMembers", { key: "renamed", add: ["b"] }],
+    ["FlagService/Put", { flag: flag("retitled") }],
+    ["RolloutService/Start", { fromTemplate: { flag: "retitled", steps: [25, 100], hold: "1h", noAnalysis: true } }],
+  ];
+  const page = await openReview(t, "");
+  for (const [procedure, request] of edits) {
+    const id = await propose(procedure, request);
+    await hoist.call("ChangeService/Move", { id, move: "request-changes", comment: "Rename it" }, bob);
+    await page.goto(`${hoist.url}/ui/?env=dev&review=${id}`);
+    await button(page, "Edit").click();
+    await typeInto(page.getByLabel("Title of the request"), "Second pilot");
+    await page.locator("#blocker").waitFor({ state: "detached" });
+    await submitRequestUpdate(page, id);
+    await page.getByRole("heading", { level: 1, name: "Second pilot" }).waitFor();
+    await approveAndApply(id);
+  }
+});
+
+test("Request changes: empties the comment, so that an approval does not repeat it", async (t) => {
+  const page = await openReview(t, await propose("FlagService/Put", { flag: flag("objected", rulesForPlans("pro")) }), bob);
+  await typeInto(page.getByLabel("Add a comment"), "Add team");
+  await button(page, "Request changes").click();
+  await button(page.getByRole("dialog"), "Request changes").click();
+  await page.getByText("bob requested changes: “Add team”").waitFor();
+  assert.equal(await page.getByLabel("Add a comment").inputValue(), "");
 });
 
 test("edit: lets the author resolve a conflict, and excludes every editor from approving", async (t) => {

@@ -385,15 +385,17 @@ test("metric editor: keeps the counters of a Prometheus metric", async (t) => {
   assert.deepEqual(metrics.find((m) => m.name === "Failures").prometheus, prometheus);
 });
 
-test("experiment screen: shows a viewer the role that each button needs", async (t) => {
+test("experiment screen: shows a viewer no button that edits", async (t) => {
   const { secret } = await hoist.call("TokenService/Create", { kind: "adm", role: "viewer", owner: "vera", name: "vera" });
   for (const move of ["start", "keep"]) {
     await hoist.call("ExperimentService/Move", { environment: "dev", key: "words", move });
   }
   const { page } = await open(t, "?env=dev&at=experiments", { token: secret });
-  await page.getByRole("button", { name: "Create experiment needs editor" }).waitFor();
+  await page.getByRole("link", { name: "Which" }).waitFor();
+  assert.equal(await page.getByText("Create experiment").count(), 0);
   await page.getByRole("link", { name: "Which" }).click();
-  await page.getByRole("button", { name: "Archive needs editor" }).waitFor();
+  await page.getByRole("heading", { level: 1, name: "Which" }).waitFor();
+  assert.equal(await page.getByRole("button", { name: "Archive" }).count(), 0);
 });
 
 test("experiment screen: shows intake and breakdown, and edits keep fields that the forms do not show", async (t) => {

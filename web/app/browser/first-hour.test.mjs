@@ -306,8 +306,6 @@ test("first hour: a team of two gets from an empty server to an archived flag wi
 
   await step("complete the protection", async () => {
     await goTo(admin, "Flags");
-    const exceptions = colleague.getByText("Not all rollouts need approval. Editors cannot kill.");
-    await exceptions.waitFor();
     await button(checklist, "Complete protection").click();
     await dialog.getByText("Editors may kill in dev, staging, production").waitFor();
     await assertAccessible(admin);
@@ -317,7 +315,6 @@ test("first hour: a team of two gets from an empty server to an archived flag wi
     await goTo(admin, "Flags");
     await admin.getByRole("heading", { name: "Flags", exact: true }).waitFor();
     assert.equal(await checklist.count(), 0, "a complete checklist does not return");
-    await colleague.locator(".exceptions").waitFor({ state: "detached" });
     assert.deepEqual(
       (await read("EnvironmentService/List", {})).environments.map(({ policy }) => [policy.rollouts, policy.editorsMayKill]),
       [

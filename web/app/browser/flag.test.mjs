@@ -87,7 +87,7 @@ test("new flag: is created in all environments, retries a failure, and is archiv
   await page.getByText("Failed in staging.").waitFor();
   assert.match(
     await page.getByRole("group", { name: "Create in" }).innerText(),
-    /dev\s+Created\s+staging\s+disk is full\s+production\s+Change request opened/,
+    /dev\s+Created\s+staging\s+Disk is full\. The change may still take effect\.\s+production\s+Change request opened/,
   );
   await assertAccessible(page);
   await page.unrouteAll();

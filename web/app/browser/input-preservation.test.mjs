@@ -140,7 +140,7 @@ test("text fields: every field of every screen keeps its text and focus across r
     ["metric-editor", "at=experiments", ["New metric", choose("Measure per user", "quantile"), openAdvanced], 6, "dialog"],
     ["metric-editor", "at=experiments", ["New metric", choose("Measure per user", "prometheus"), openAdvanced], 5, "dialog"],
     ["review-actions", `review=${receipt.changeId}`, [], 1],
-    ["new-item", `review=${newSegment.changeId}`, ["More actions", "Edit"], 2, "dialog"],
+    ["new-item edited-request", `review=${newSegment.changeId}`, ["More actions", "Edit"], 3, "dialog"],
     ["promotion-edit", `review=${promotion.id}`, ["Edit"], 4, "dialog"],
     ["promotions promote", "at=pipeline", [], 2],
     ["activity time-field", "at=activity&view=events", [choose("Range", "custom")], 6],

@@ -241,7 +241,7 @@ test("templates: create, use, edit beside a colleague, propose and delete", asyn
   await button(page, "Save").click();
   await page.getByText("Another user changed or deleted this template").waitFor();
   assert.deepEqual((await storedTemplate("fast")).plan, theirs);
-  await page.getByRole("link", { name: "Cancel" }).click();
+  await page.getByRole("button", { name: "Cancel" }).click();
   await page.getByRole("link", { name: "Edit" }).click();
   await typeInto(field(page, "Limit of errors"), "0.1");
   await button(page, "Save").click();

@@ -1,1 +1,1 @@
-import"./chunk-OPT77KWD.js";
+import"./chunk-2FQPVUKE.js";

@@ -1,4 +1,5 @@
 // Permission checks for the signed-in token, based on the verbs that TokenService.Self returned.
+import { targetsOf } from "./promotion-paths";
 import { inScope, type Owned } from "./scope";
 import { currentEnv, environments, self } from "./store";
 
@@ -99,8 +100,12 @@ export function missingRole(verb: Verb, env?: string): string | undefined {
   return verb === "flag.kill" && environments.value.find((e) => e.key === env)?.policy?.editorsMayKill ? "editor" : roles[verb];
 }
 
-/** isReadOnly reports whether the caller can change nothing in an environment. Every role above viewer can edit flags. */
-export const isReadOnly = (env = currentEnv()): boolean => Boolean(missingRole("flag.put", env));
+/** isReadOnly reports whether the caller can change nothing in an environment. Every other caller can edit flags, or at least kill them. */
+export const isReadOnly = (env = currentEnv()): boolean => Boolean(missingRole("flag.put", env) && missingRole("flag.kill", env));
+
+/** hasFlagActions reports whether the caller can change the flags of an environment, or promote them from it. */
+export const hasFlagActions = (env = currentEnv()): boolean =>
+  ![env, ...targetsOf(environments.value, env)].every((key) => isReadOnly(key));
 
 /** outOfScope explains why the caller's scope does not allow changes to a flag or segment, or returns undefined if it does. */
 export function outOfScope(item: Owned, env?: string): string | undefined {

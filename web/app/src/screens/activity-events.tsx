@@ -46,7 +46,11 @@ const loadTokenNames = async () =>
 function Events({ filter }: { filter: AuditFilterJson }) {
   const everywhere = !filter.environment;
   const [limit, setLimit] = useState(pageSize);
-  const events = useLoaded(() => loadEvents(filter, limit + 1), JSON.stringify(filter), `${limit} ${latestRevision.value}`);
+  const events = useLoaded(
+    () => loadEvents(filter, limit + 1, { evidence: true }),
+    JSON.stringify(filter),
+    `${limit} ${latestRevision.value}`,
+  );
   const rows = events.data?.slice(0, limit) ?? [];
   const tokenEvent = missingRole("token.read") ? undefined : rows.find((r) => r.target?.startsWith("token/"));
   const tokens = useLoaded(async () => tokenEvent && loadTokenNames(), "", tokenEvent?.seq); // without names, the rows show IDs

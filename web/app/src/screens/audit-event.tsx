@@ -1,10 +1,9 @@
 // Audit events: their list, and the target, author and details of each.
-import { useState } from "preact/hooks";
 import { api } from "../api";
 import type { AuditRowJson } from "../api/hoist/v1/audit_pb";
 import { screen } from "../address";
 import { decodeRecord } from "../diff";
-import { counted, reasonOf } from "../format";
+import { reasonOf } from "../format";
 import { useLoaded } from "../loaded";
 import { formatInstant } from "../local-time";
 import { Attribution } from "../parts/attribution";
@@ -12,6 +11,7 @@ import { When } from "../parts/basics";
 import { Diff } from "../parts/diff";
 import { Disclosure } from "../parts/disclosure";
 import { LoadState } from "../parts/load-state";
+import { usePaged } from "../parts/paged";
 import { reviews } from "../store";
 import { loadVersions, type ObjectRef, parseTarget } from "../versions";
 import { definitionKind, ItemList } from "./differences";
@@ -103,6 +103,19 @@ function EventDetails({ row }: { row: AuditRowJson }) {
   );
 }
 
+/** EditSummary shows the first change that an event made to a flag or segment. Its details have all of them. */
+function EditSummary({ row }: { row: AuditRowJson }) {
+  const [first, ...others] = row.evidence?.changes ?? [];
+  const isEdit = definitionKind(parseTarget(row.target).kind) && row.before && row.after && row.before !== row.after;
+  return isEdit && first ? (
+    <>
+      {" "}
+      (<bdi>{first}</bdi>
+      {others.length > 0 && `, and ${others.length} more`})
+    </>
+  ) : null;
+}
+
 export function EventAuthor({ row }: { row: AuditRowJson }) {
   return (
     <>
@@ -126,10 +139,10 @@ interface ListProps {
 }
 
 export function EventList({ events, initially = 5, showTarget, showEnvironment, tokens }: ListProps) {
-  const [limit, setLimit] = useState(initially);
+  const { shown, showMore } = usePaged(events, initially);
   return (
     <ol class="timeline" aria-label="Events">
-      {events.slice(0, limit).map((e, i) => (
+      {shown.map((e, i) => (
         <li key={e.seq ?? i}>
           <When at={e.at} />
           <Disclosure
@@ -143,7 +156,8 @@ export function EventList({ events, initially = 5, showTarget, showEnvironment, 
                 {showTarget && (
                   <>
                     <Target row={e} tokens={tokens} />
-                    {showEnvironment && e.environment && ` in ${e.environment}`},{" "}
+                    {showEnvironment && e.environment && ` in ${e.environment}`}
+                    <EditSummary row={e} />,{" "}
                   </>
                 )}
                 <EventAuthor row={e} />
@@ -153,13 +167,7 @@ export function EventList({ events, initially = 5, showTarget, showEnvironment, 
           />
         </li>
       ))}
-      {events.length > limit && (
-        <li class="plain">
-          <button class="link" type="button" onClick={() => setLimit(limit * 10)}>
-            Show {counted(events.length - limit, "earlier event")}
-          </button>
-        </li>
-      )}
+      {showMore && <li class="plain">{showMore}</li>}
     </ol>
   );
 }

@@ -11,6 +11,7 @@ import { Ago, Icon } from "../parts/basics";
 import { PlannedMark } from "../parts/planned";
 import { StatusLabel } from "../parts/status-label";
 import { withoutAdvice } from "../request-findings";
+import { hasFlagActions } from "../permissions";
 import { currentEnv, flags, rollouts } from "../store";
 import { kill, UnkillButton } from "../switch";
 
@@ -187,14 +188,16 @@ function FlagRow({ row: { key, state }, columns, selected, select, notes }: Prop
     <tr class={selected.has(key) ? "flag selected" : "flag"}>
       <th scope="row">
         <div class="flag-name">
-          <label class="select-row">
-            <input
-              type="checkbox"
-              aria-label={`Select ${key}`}
-              checked={selected.has(key)}
-              onChange={(e) => select([key], e.currentTarget.checked)}
-            />
-          </label>
+          {hasFlagActions() && (
+            <label class="select-row">
+              <input
+                type="checkbox"
+                aria-label={`Select ${key}`}
+                checked={selected.has(key)}
+                onChange={(e) => select([key], e.currentTarget.checked)}
+              />
+            </label>
+          )}
           <div class="flag-key">
             <KeyLink flag={key} />
             {draftOf(currentEnv(), key) && <span class="badge wait">unsaved</span>}
@@ -283,15 +286,17 @@ export function FlagTable(props: Props) {
         <thead>
           <tr>
             <SortHeader column="key" sort={sort} label="Flag">
-              <label class="select-row">
-                <input
-                  type="checkbox"
-                  aria-label={`Select all ${keys.length.toLocaleString("en")}`}
-                  checked={count === keys.length}
-                  indeterminate={count > 0 && count < keys.length}
-                  onChange={(e) => select(keys, e.currentTarget.checked)}
-                />
-              </label>
+              {hasFlagActions() && (
+                <label class="select-row">
+                  <input
+                    type="checkbox"
+                    aria-label={`Select all ${keys.length.toLocaleString("en")}`}
+                    checked={count === keys.length}
+                    indeterminate={count > 0 && count < keys.length}
+                    onChange={(e) => select(keys, e.currentTarget.checked)}
+                  />
+                </label>
+              )}
             </SortHeader>
             {columns.map((env) => (
               <SortHeader key={env} column={`env:${env}`} sort={sort} kind={env === currentEnv() ? "env here" : "env"} label={env} />

@@ -12,7 +12,7 @@ import { onDemand } from "../parts/dialog";
 import { Skeleton } from "../parts/skeleton";
 import { StatusLabel } from "../parts/status-label";
 import { isWritePending, trackWrite } from "../pending-writes";
-import { isReadOnly } from "../permissions";
+import { hasFlagActions, isReadOnly } from "../permissions";
 import { sourcesOf, targetsOf } from "../promotion-paths";
 import { currentEnv, environments, flags } from "../store";
 import { kill, UnkillButton } from "../switch";
@@ -65,7 +65,7 @@ function Actions({ env, state }: Props) {
   const comparable = !state.killed && !flag.archived && (flag.variants?.length ?? 0) > 1 && !experimentOf(state);
   const promotable = targetsOf(environments.value, env).some((target) => !isReadOnly(target));
   const justShown = useDraftJustEnded(env, key);
-  if (isReadOnly(env) && !promotable) {
+  if (!hasFlagActions(env)) {
     return null;
   }
   return (

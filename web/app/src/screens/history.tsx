@@ -51,7 +51,9 @@ const isListed = (row: AuditRowJson) =>
 function eventEntry(event: AuditRowJson, rollouts: RolloutJson[]): Entry {
   const { kind, key } = parseTarget(event.target);
   const ended = rollouts.find((r) => r.id === key && r.phase === "rolled_back" && r.endEvent?.revision === event.revision);
-  const summary = ended ? `Rolled back: ${withoutAdvice(ended.summary)}` : describeEvent(event) + (reasonOf(event) && `: ${reasonOf(event)}`);
+  const summary = ended
+    ? `Rolled back: ${withoutAdvice(ended.summary)}`
+    : describeEvent(event) + (reasonOf(event) && `: ${reasonOf(event)}`);
   return { event, summary, release: kind === "rollout" || kind === "experiment" ? { kind, key } : undefined };
 }
 
@@ -82,7 +84,9 @@ async function loadPage(ref: ObjectRef, size: number, upTo: string | undefined):
   const [releases, own] = [others.filter((r) => r.target !== target), others.filter((r) => r.target === target)];
   const describe = (event: AuditRowJson) => eventEntry(event, listed?.rollouts ?? []);
   return {
-    entries: [...releases.map(describe), ...entries, ...own.map(describe)].sort((a, b) => Number(b.event.revision) - Number(a.event.revision)),
+    entries: [...releases.map(describe), ...entries, ...own.map(describe)].sort(
+      (a, b) => Number(b.event.revision) - Number(a.event.revision),
+    ),
     hasAllEvents: rows.length < maxEvents,
     current: versions[0],
     next: versions[size]?.revision,

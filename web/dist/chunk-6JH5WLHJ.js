@@ -1,1 +1,0 @@
-import{uc as o,ya as f,yc as r,zc as n}from"./chunk-OPT77KWD.js";function s(e){let{changed:t,effect:c,items:i}=e.receipt??{};return t&&!c&&!i&&!e.proposed?{effect:{summary:"What users get does not change now."}}:n(e)}function m({dryRun:e,inputs:t=[]}){return f(r,{of:o(async()=>s(await e()),t)})}export{s as a,m as b};

@@ -1,1 +1,0 @@
-import{Ic as g,Lc as a,dc as f,rb as r,ya as t,za as n}from"./chunk-OPT77KWD.js";function u({env:o,flag:i}){let l=r.value.get(o)?.get(i);return!l||l.flag?.kind==="config"?null:l.killed?t(a,{env:o,flag:l.flag}):t(f,{verb:"flag.kill",env:o,of:l.flag,class:"btn danger",label:`Kill ${i}`,onClick:()=>g(o,i),children:[t(n,{name:"stop"}),"Kill"]})}export{u as a};

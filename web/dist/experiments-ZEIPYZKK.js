@@ -1,1 +1,0 @@
-import{b as o,c as r}from"./chunk-R6KYYG4X.js";import"./chunk-YXYZOIYD.js";import"./chunk-OFJ4KR57.js";import"./chunk-UKPFZGB5.js";import"./chunk-55ZR7SDA.js";import"./chunk-6JH5WLHJ.js";import"./chunk-LZXNMIP6.js";import"./chunk-WCOQSCW5.js";import"./chunk-UQVJ3SMB.js";import"./chunk-B5CV7KJO.js";import"./chunk-OPT77KWD.js";export{r as Experiments,o as useExperiments};

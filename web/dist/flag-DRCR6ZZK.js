@@ -1,1 +1,0 @@
-import{Bb as o}from"./chunk-B5CV7KJO.js";import"./chunk-OPT77KWD.js";export{o as Flag};

@@ -1,1 +1,0 @@
-import{a as o,b as r}from"./chunk-72EURGU5.js";import"./chunk-OV2E4NN4.js";import"./chunk-LZXNMIP6.js";import"./chunk-2D2UUBC4.js";import"./chunk-X67OQB7T.js";import"./chunk-WCOQSCW5.js";import"./chunk-UQVJ3SMB.js";import"./chunk-B5CV7KJO.js";import"./chunk-OPT77KWD.js";export{r as ReviewActions,o as confirmCancel};

@@ -1,1 +1,0 @@
-import{a as o,b as r,c as m}from"./chunk-2D2UUBC4.js";import"./chunk-X67OQB7T.js";import"./chunk-WCOQSCW5.js";import"./chunk-UQVJ3SMB.js";import"./chunk-B5CV7KJO.js";import"./chunk-OPT77KWD.js";export{o as editActions,r as editAlternative,m as unblockActions};

@@ -46,7 +46,7 @@ func (r *Reader) causeOf(event *model.Written) (cause string, starts []*model.Au
 	case noun == model.OwnerSchedule:
 		return r.scheduleOf(event)
 	case actionOf(e) == "expire":
-		return "end date", r.findEndDateWrites(event)
+		return "end date", r.findEndDateWrites(e)
 	case e.Verb == "environment.budget-measured" || e.Verb == "environment.freeze":
 		return "error budget", []*model.Audit{r.findLatest(e, e.Target, fsm.PutBudget{}.Verb())}
 	}
@@ -146,30 +146,35 @@ func changedOwners(change model.OverrideChange) (owners []string) {
 	return owners
 }
 
-// findEndDateWrites returns the events that set the end dates which an expiry has removed.
-func (r *Reader) findEndDateWrites(expiry *model.Written) (writes []*model.Audit) {
-	remaining := enddate.InRecord(r.recordOf(&expiry.Audit, expiry.After, expiry.Seq+1))
-	pending := enddate.InRecord(r.recordOf(&expiry.Audit, expiry.Before, expiry.Seq)).Filter(func(key string) bool { return remaining[key] == "" })
-	for w := range r.find(eventsOf(&expiry.Audit, expiry.Target), expiry.Seq) {
-		if len(pending) == 0 {
-			return writes
-		}
-		if w.Before == w.After {
-			continue
-		}
-		previous := r.recordOf(&w.Audit, w.Before, w.Seq)
-		if previous == nil && w.Before != "" {
+// findEndDateWrites returns the events that set the end dates which an expiry has removed. A nil event stands for those that it cannot
+// find.
+func (r *Reader) findEndDateWrites(expiry *model.Audit) (writes []*model.Audit) {
+	remaining, isAfterKnown := r.endDatesOf(expiry, expiry.After, expiry.Seq+1)
+	pending, _ := r.endDatesOf(expiry, expiry.Before, expiry.Seq)
+	if pending = pending.Filter(func(key string) bool { return remaining[key] == "" }); len(pending) == 0 || !isAfterKnown {
+		return nil
+	}
+	for w := range r.find(eventsOf(expiry, expiry.Target), expiry.Seq) {
+		earlier, isKnown := r.endDatesOf(&w.Audit, w.Before, w.Seq)
+		if !isKnown {
 			break
 		}
-		earlier := enddate.InRecord(previous)
 		older := pending.Filter(func(key string) bool { return earlier[key] == pending[key] })
 		if len(older) < len(pending) {
-			writes = append(writes, &w.Audit)
+			writes = append(writes, new(w.Audit))
 		}
-		pending = older
+		if pending = older; len(pending) == 0 {
+			return writes
+		}
 	}
-	if len(pending) > 0 {
-		writes = append(writes, nil)
+	return append(writes, nil)
+}
+
+// endDatesOf returns the end dates of the definition that recordOf returns.
+func (r *Reader) endDatesOf(event *model.Audit, digest string, before uint64) (dates enddate.Dates, isKnown bool) {
+	record := r.recordOf(event, digest, before)
+	if record == nil || len(record) > maxComparedBytes {
+		return nil, digest == ""
 	}
-	return writes
+	return enddate.InRecord(record), true
 }

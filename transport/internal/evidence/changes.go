@@ -59,7 +59,7 @@ func (r *Reader) definitionChanges(event *model.Written) []string {
 	case after == nil || before == nil && event.Before != "":
 		return []string{NotRecorded}
 	case len(before) > maxComparedBytes:
-		return []string{fmt.Sprintf("replaced a definition of %d KiB, which is too large to compare", len(before)>>10)}
+		return []string{"replaced a definition that is too large to compare"}
 	}
 	r.cacheRecord(event.After, after)
 	kind, _ := targetOf(&event.Audit)
@@ -121,41 +121,58 @@ func (r *Reader) flagAfterWrite(event *model.Audit, target string) []byte {
 	for w := range r.find(eventsOf(event, target), event.Seq) {
 		return r.recordOf(&w.Audit, w.After, w.Seq+1)
 	}
-	return r.retainedRecord(event, target, event.Index)
+	return r.retainedFlag(event, target, event.Index)
 }
 
 // recordOf returns the whole definition with a digest that the item of an event had before a sequence number, or nil if it is not
-// recorded.
+// recorded. A result that exceeds maxComparedBytes may be an earlier definition.
 func (r *Reader) recordOf(event *model.Audit, digest string, before uint64) []byte {
 	if record := r.records[digest]; record != nil || digest == "" {
 		return record
 	}
-	filter := eventsOf(event, event.Target)
-	for w := range r.find(filter, before) {
+	if kind, _ := targetOf(event); kind == model.ObjectFlag { // the state is faster than the archive, and outlasts expired events
+		for _, revision := range []uint64{event.Index - 1, event.Index} {
+			if record := r.retainedFlag(event, event.Target, revision); record != nil && model.RecordHash(record) == digest {
+				return record
+			}
+		}
+	}
+	for w := range r.find(eventsOf(event, event.Target), before) {
 		if w.Before == w.After {
 			continue
 		}
 		if w.After != digest || w.Record == nil {
 			break
 		}
-		record, err := fsm.WholeRecord(*w, func(rows int) ([]model.Written, error) { return r.log.Find(filter, w.Seq, rows) })
-		r.err = cmp.Or(r.err, err)
+		record := r.wholeRecord(w)
 		r.cacheRecord(digest, record)
 		return record
-	}
-	for _, revision := range []uint64{event.Index - 1, event.Index} {
-		if record := r.retainedRecord(event, event.Target, revision); record != nil && model.RecordHash(record) == digest {
-			return record
-		}
 	}
 	return nil
 }
 
-// retainedRecord returns the definition that an item had at a revision if the state still has it, although its event has expired.
-func (r *Reader) retainedRecord(event *model.Audit, target string, revision uint64) []byte {
+// wholeRecord is fsm.WholeRecord, except that it returns the base of a membership edit if that is too large to decode.
+func (r *Reader) wholeRecord(event *model.Written) []byte {
+	var largeBase []byte
+	record, err := fsm.WholeRecord(*event, func(count int) ([]model.Written, error) {
+		older, err := r.log.Find(eventsOf(&event.Audit, event.Target), event.Seq, count)
+		if at := slices.IndexFunc(older, func(w model.Written) bool { return len(w.Record) > maxComparedBytes }); at >= 0 {
+			largeBase = older[at].Record
+			return nil, nil
+		}
+		return older, err
+	})
+	if r.err = cmp.Or(r.err, err); largeBase != nil {
+		return largeBase
+	}
+	return record
+}
+
+// retainedFlag returns the definition that a flag had at a revision, or nil if the state no longer has it.
+func (r *Reader) retainedFlag(event *model.Audit, target string, revision uint64) []byte {
 	if env, ok := r.state.Environment(event.Tenant, event.Environment); ok {
-		kind, key := targetOf(&model.Audit{Target: target})
-		if version, _, _ := env.At(kind, key, revision); version != nil {
+		key, _ := itemnode.CutFlag(target)
+		if version, _, _ := env.At(model.ObjectFlag, key, revision); version != nil {
 			return version.Record
 		}
 	}

@@ -27,6 +27,8 @@ func TestAudit_ListExportAndVerify(t *testing.T) {
 	require.NotContains(t, mustRun(t, "audit", "list", "--verb", "flag.kill"), "flag.put")
 	require.Contains(t, mustRun(t, "audit", "list", "--key", "sea*"), "flag/search")
 	require.NotContains(t, mustRun(t, "audit", "list", "--until", "1h"), "flag/")
+	mustFail(t, failure.ExitUsage, "hoist audit export -o csv", "audit", "list", "-o", "csv")
+	mustFail(t, failure.ExitNotFound, `environment "prod" not found`, "audit", "export", "-o", "csv", "-e", "prod")
 	mustFail(t, failure.ExitUsage, `invalid --since "soon"`, "audit", "list", "--since", "soon")
 	mustFail(t, failure.ExitUsage, `unknown verb "flag.killed"; did you mean "flag.kill"?`, "audit", "list", "--verb", "flag.killed")
 	mustFail(t, failure.ExitUsage, `unknown verb "rollout.*"`, "audit", "list", "--verb", "rollout.*")

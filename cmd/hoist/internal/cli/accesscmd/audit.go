@@ -11,6 +11,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/hoistflags/hoist/cmd/hoist/internal/command"
+	"github.com/hoistflags/hoist/cmd/hoist/internal/failure"
 	"github.com/hoistflags/hoist/cmd/hoist/internal/input"
 	"github.com/hoistflags/hoist/cmd/hoist/internal/output"
 	"github.com/hoistflags/hoist/cmd/hoist/internal/remote"
@@ -75,6 +76,13 @@ func auditListCommand(a *command.App) *cobra.Command {
 		Example: `  hoist audit list
   hoist audit list --flag new-checkout --since 24h
   hoist audit list --user ada@example.com --key "query.*" -o json`,
+		PreRunE: func(*cobra.Command, []string) error {
+			if a.Output == "csv" {
+				return &failure.Error{Code: failure.ExitUsage, Message: `invalid -o "csv": a list has only the newest events`,
+					Try: "hoist audit export -o csv, with the same filters"}
+			}
+			return nil
+		},
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			filter, err := o.build(a, cmd)
 			if err != nil {

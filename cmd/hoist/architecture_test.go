@@ -34,6 +34,7 @@ var layers = [][]string{
 	{"internal/explain"},
 	{"internal/leader"},
 	{"internal/admission", "fsm/manifest"},
+	{"internal/explain/recorddiff"}, // it uses fsm/manifest
 	{"cluster", "rollout", "transport"},
 	{"cmd/hoist/internal", "chaos", "sdk", "transport/kube/kubetest"},
 	{cliFolder + "flagcmd", cliFolder + "rolloutcmd", cliFolder + "changecmd", cliFolder + "filecmd",
@@ -84,6 +85,7 @@ var (
 var restrictions = []restriction{
 	// Evaluation, the state machine and the statistics give the same result on every server.
 	{folder: "internal/replay", modules: noImports, pure: true},
+	{folder: "internal/replay/fieldchange", modules: []string{strictJSONModule}, pure: true},
 	{folder: "internal/replay/flagrule", modules: []string{strictJSONModule}, pure: true},
 	{folder: "internal/replay/message", pure: true},
 	{folder: "evaluator", imports: []string{"evaluator", "internal/replay"},

@@ -102,7 +102,8 @@ func (r *Reader) overrideChanges(event *model.Written) []string {
 		return []string{NotRecorded}
 	}
 	flag, err := evaluator.DecodeFlag(record)
-	if r.err = cmp.Or(r.err, err); err != nil {
+	r.err = cmp.Or(r.err, err)
+	if err != nil {
 		return nil
 	}
 	served := func(overrides []model.Override) fsm.Content {
@@ -162,7 +163,8 @@ func (r *Reader) wholeRecord(event *model.Written) []byte {
 		}
 		return older, err
 	})
-	if r.err = cmp.Or(r.err, err); largeBase != nil {
+	r.err = cmp.Or(r.err, err)
+	if largeBase != nil {
 		return largeBase
 	}
 	return record

@@ -85,7 +85,8 @@ func (r *Reader) WriteCSV(ctx context.Context, x Export) (part Part, err error) 
 		if err := out.Write(header); err != nil {
 			return part, err
 		}
-		if x.After, part.Warning, err = r.findStart(x); err != nil {
+		x.After, part.Warning, err = r.findStart(x)
+		if err != nil {
 			return part, err
 		}
 	}

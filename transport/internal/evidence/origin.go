@@ -48,7 +48,8 @@ func (r *Reader) originOf(event *model.Audit) Origin {
 	switch {
 	case applied != nil && (kind != model.ObjectChange || isApplication(event) || isRollback(event)):
 		o := r.requestOrigin(applied)
-		if o.Approvers = splitApprovals(applied); rollback != nil && o.Approvers == nil {
+		o.Approvers = splitApprovals(applied)
+		if rollback != nil && o.Approvers == nil {
 			o.Approvers = r.rollbackApprovers(applied, o.Authors)
 		}
 		return o

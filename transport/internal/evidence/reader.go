@@ -50,7 +50,8 @@ func NewReader(state *fsm.State, archive history.Archive) (*Reader, error) {
 
 // reserve empties the caches if they have no capacity for more bytes.
 func (r *Reader) reserve(bytes int) {
-	if r.cachedBytes += bytes; r.cachedBytes > maxCachedBytes {
+	r.cachedBytes += bytes
+	if r.cachedBytes > maxCachedBytes {
 		clear(r.events)
 		clear(r.records)
 		r.cachedBytes = bytes

@@ -34,7 +34,8 @@ func (l *AuditLog) Query(
 	ctx context.Context, state *fsm.State, caller auth.Caller, filter model.AuditFilter, options AuditOptions,
 ) (q *AuditQuery, err error) {
 	q = &AuditQuery{log: l, state: state, options: options, selection: evidence.Selection{Filters: []model.AuditFilter{filter}}}
-	if q.isHidden, err = hiddenAuditEvents(caller, filter, options.IncludeReleases); err != nil {
+	q.isHidden, err = hiddenAuditEvents(caller, filter, options.IncludeReleases)
+	if err != nil {
 		return nil, err
 	}
 	addsReleases := options.IncludeReleases && filter.Target != ""
@@ -46,7 +47,8 @@ func (l *AuditLog) Query(
 			return nil, err
 		}
 	}
-	if q.reader, err = evidence.NewReader(state, l.ledger); err == nil && addsReleases {
+	q.reader, err = evidence.NewReader(state, l.ledger)
+	if err == nil && addsReleases {
 		q.selection, err = q.reader.WithReleases(filter)
 	}
 	return q, err

@@ -25,7 +25,7 @@ func TestFlagKill_AcceptsAnyText(t *testing.T) {
 		require.Contains(t, runHoist(t, "flag", args[0], key, args[1], text).Stderr, "warning: text changed: ")
 		require.Contains(t, mustRun(t, "eval", key), "false  off")
 	}
-	require.Equal(t, 3, strings.Count(mustRun(t, "audit", "list", "-o", "json"), "5xx above 5 % service: caf?"))
+	require.Equal(t, 3, strings.Count(mustRun(t, "audit", "list"), "5xx above 5 % service: caf?"))
 }
 
 func TestFlag_CreateEnableKillUnkill(t *testing.T) {

@@ -79,7 +79,7 @@ func TestIncident_NeedsOnlyRolesInItsEnvironment(t *testing.T) {
 	failAs("developer", "flag kill checkout", failure.ExitDenied, "--editors-may-kill")
 	runAs("on-call", "flag kill checkout --reason errors")
 	require.Contains(t, runAs("on-call", "flag history checkout"), "killed: errors")
-	require.Contains(t, runAs("on-call", "audit list -e production"), "only the events of flags and segments")
+	require.Contains(t, runAs("on-call", "audit list -e production"), "only the events of flags, segments, rollouts and experiments")
 	failAs("on-call", "audit export", failure.ExitDenied, "-e production")
 	failAs("developer", "flag undo checkout", failure.ExitDenied, "operator")
 	failAs("on-call", "flag undo checkout", failure.ExitConflict, "--change")

@@ -192,5 +192,5 @@ func TestAuditList_ShowsChangesOnlyAtTerminal(t *testing.T) {
 	mustRunLine(t, "flag create rows --type number --value 20")
 	mustRunLine(t, "flag set rows --value 30 --comment load")
 	assert.Regexp(t, `20\s+→\s+30\s+\(load\)`, runOnTerminal(t, []string{"NO_COLOR=1"}, "audit", "list"))
-	assert.NotContains(t, mustRun(t, "audit", "list"), "→")
+	assert.NotContains(t, mustRun(t, "audit", "list", "--flag", "rows"), "→")
 }

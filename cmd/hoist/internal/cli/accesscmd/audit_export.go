@@ -72,7 +72,8 @@ func exportCSV(ctx context.Context, a *command.App, n *remote.Node, request *hoi
 			return err
 		}
 		events += int(part.GetEvents())
-		if request.PageToken = part.GetNextPageToken(); request.PageToken != "" {
+		request.PageToken = part.GetNextPageToken()
+		if request.PageToken != "" {
 			continue
 		}
 		if events == 0 {
@@ -105,7 +106,8 @@ func writeAuditEvent(w io.Writer, r *hoistv1.AuditRow) (err error) {
 		Hash:        r.GetHash(),
 	}}
 	if r.GetEvidence() != nil {
-		if line.Evidence, err = protojson.Marshal(r.GetEvidence()); err != nil {
+		line.Evidence, err = protojson.Marshal(r.GetEvidence())
+		if err != nil {
 			return fmt.Errorf("encoding an audit event: %w", err)
 		}
 	}

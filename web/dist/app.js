@@ -1,1 +1,1 @@
-import"./chunk-2FQPVUKE.js";
+import"./chunk-GZZG5S5O.js";

@@ -177,3 +177,37 @@ createWriteTest({ flags: [flag("cart", { owner: "shop", tags: ["web"] }), flag("
     assert.deepEqual([(await storedFlag("pay")).owner, (await storedFlag("search")).owner], ["payments", "shop"]);
   },
 );
+
+const vendorFlags = ["pay", "refund", "search"].map((key) => flag(key, { default: "on" }));
+createWriteTest({ flags: [...vendorFlags, { key: "limit", kind: "config", type: "number", value: 5 }] })(
+  "flag list: kills and unkills the selected flags, and names what it skips",
+  async (_, { hoist, mode, open, waitUntilApplied }) => {
+    const served = async () =>
+      (await hoist.call("FlagService/List", { environment: "dev" })).flags.filter((f) => !f.killed).map((f) => f.flag.key);
+    const page = await open("");
+    const selectAndChoose = async (action) => {
+      for (const key of ["pay", "refund", "limit"]) {
+        await page.getByLabel(`Select ${key}`).check();
+      }
+      await page.getByRole("group", { name: "Selected flags" }).getByRole("button", { name: action, exact: true }).click();
+    };
+    await selectAndChoose("Kill");
+    await page
+      .getByRole("dialog")
+      .getByText(/^Not killed, because .*: limit/)
+      .waitFor();
+    await typeInto(page.getByLabel("Reason"), "vendor outage");
+    await assertAccessible(page);
+    await button(page, "Kill now").click();
+    await button(page, "Unkill refund").waitFor();
+    assert.deepEqual(await served(), ["limit", "search"]);
+
+    await selectAndChoose("Unkill");
+    await page
+      .getByRole("dialog")
+      .getByRole("button", { name: mode.label("Unkill"), exact: true })
+      .click();
+    await waitUntilApplied(page, "2 flags are unkilled in dev.");
+    assert.deepEqual(await served(), ["limit", "pay", "refund", "search"]);
+  },
+);

@@ -2,13 +2,15 @@
 import { signal } from "@preact/signals";
 import type { ProblemJson, ReceiptJson } from "./api/hoist/v1/common_pb";
 import type { FlagJson, FlagStateJson } from "./api/hoist/v1/flag_pb";
+import { counted } from "./format";
 import { actorName, Icon, When } from "./parts/basics";
 import { causeText, openDialog } from "./parts/dialog";
 import { LoadState } from "./parts/load-state";
+import { PagedNames } from "./parts/paged";
 import { plannedChangesOf, PlannedList } from "./parts/planned";
 import { asSentence, warningsOf } from "./problems";
 import { actionLabel, riskOf } from "./risk";
-import { WriteEffect } from "./screens/effect";
+import { namingFlags, WriteEffect } from "./screens/effect";
 import { useTimeline } from "./screens/timeline";
 import { cacheFlag, flags, schedulesOf, staleSeconds } from "./store";
 import { dryRun, isProtected, reportWrite, write } from "./write";
@@ -49,8 +51,8 @@ export function KilledBy({ kill: { by, at, reason } }: { kill: NonNullable<FlagS
 }
 
 /** DuringKill lists the planned changes that a kill does not cancel. Its effect names those that it blocks. */
-function DuringKill({ env, flag }: { env: string; flag: string }) {
-  const requests = plannedChangesOf(env, flag).filter((change) => change.review && !change.obstacle);
+function DuringKill({ env, keys }: { env: string; keys: string[] }) {
+  const requests = keys.flatMap((key) => plannedChangesOf(env, key)).filter((change) => change.review && !change.obstacle);
   return requests.length === 0 ? null : (
     <>
       <p class="small">
@@ -69,17 +71,57 @@ function describeFailedKill(e: unknown): string {
   return e instanceof ApiError && !e.mayHaveApplied ? `Not killed. ${cause}` : `Possibly not killed. ${cause} It is safe to kill again.`;
 }
 
-/** kill never waits for the effect, and works if the effect cannot be computed. */
-export function kill(env: string, key: string): void {
+/** selectionOf returns the part of a request that names the flags. Only a write of one flag returns its state. */
+const selectionOf = (env: string, keys: string[]) => ({ environment: env, ...(keys.length === 1 ? { key: keys[0] } : { keys }) });
+
+const subjectOf = (keys: string[]) => (keys.length === 1 ? keys.join() : counted(keys.length, "flag"));
+
+/** isKillable reports whether a list offers to kill a flag. */
+export const isKillable = (flag: FlagJson | undefined): boolean => Boolean(flag && !flag.archived && flag.kind !== "config");
+
+interface BulkOptions {
+  /** The selected flags that the action omits. */
+  skipped?: string[];
+  done?: () => void;
+}
+
+/** SelectedFlags names the flags of a write that has several, and those that it skips. */
+const SelectedFlags = ({ keys, skipped = [] }: { keys: string[] } & BulkOptions) => (
+  <>
+    {keys.length > 1 && (
+      <p>
+        This is one write: <PagedNames names={keys} pageSize={10} />
+      </p>
+    )}
+    {skipped.length > 0 && (
+      <p class="note loud">
+        <Icon name="warn" />
+        <span>
+          Not killed, because they are configs or are not defined here: <PagedNames names={skipped} pageSize={10} />
+        </span>
+      </p>
+    )}
+  </>
+);
+
+/** kill kills the flags atomically. It never waits for the effect, and works if the effect cannot be computed. */
+export function kill(env: string, keys: string[], { skipped, done }: BulkOptions = {}): void {
+  const request = selectionOf(env, keys);
+  const preview = () => dryRun("FlagService/Kill", request).then((written) => (keys.length > 1 ? namingFlags(written) : written));
   openDialog({
-    title: `Kill ${key}?`,
-    effect: () => !staleSeconds.value && <WriteEffect dryRun={() => dryRun("FlagService/Kill", { environment: env, key })} />,
+    title: `Kill ${subjectOf(keys)}?`,
+    effect: () => !staleSeconds.value && <WriteEffect dryRun={preview} />,
     get text() {
       return staleSeconds.value
         ? "This server cannot reach enough other servers, so the kill may fail."
-        : `This takes effect in ${env} immediately, and needs no approval. It aborts the flag's rollouts and stops its schedules.`;
+        : `This takes effect in ${env} immediately, and needs no approval. It aborts ${keys.length > 1 ? "each" : "the"} flag's rollouts and stops its schedules.`;
     },
-    more: () => <DuringKill env={env} flag={key} />,
+    more: () => (
+      <>
+        <SelectedFlags keys={keys} skipped={skipped} />
+        <DuringKill env={env} keys={keys} />
+      </>
+    ),
     field: { label: "Reason" },
     action: "Kill now",
     icon: "stop",
@@ -87,9 +129,10 @@ export function kill(env: string, key: string): void {
     slowText: "Not killed yet: the servers have not confirmed the kill. Still trying.",
     describeFailure: describeFailedKill,
     act: async (reason) => {
-      const { state, receipt } = await write("FlagService/Kill", { environment: env, key, reason, write: { comment: reason } });
+      const { state, receipt } = await write("FlagService/Kill", { ...request, reason, write: { comment: reason } });
       cacheFlag(env, state);
-      trackKill(env, [key], receipt);
+      trackKill(env, keys, receipt);
+      done?.();
     },
   });
 }
@@ -135,24 +178,50 @@ export function AfterUnkill({ env, flag }: { env: string; flag: string }) {
   );
 }
 
-function unkill(env: string, key: string): void {
-  const needsOperator = Boolean(missingRole("flag.unkill", env));
+/** AfterBulkUnkill is AfterUnkill for several flags. Their planned changes are on their own screens. */
+function AfterBulkUnkill({ env, keys }: { env: string; keys: string[] }) {
+  const edited = keys.filter((key) => editedDuringKill(env, key));
+  return (
+    <>
+      <SelectedFlags keys={keys} />
+      {edited.length > 0 && (
+        <p class="note loud">
+          <Icon name="warn" />
+          <span>
+            Changed during the kill: <PagedNames names={edited} pageSize={10} />
+          </span>
+        </p>
+      )}
+      <p class="small muted">
+        A rollout that the kill aborted does not restart. To run a stopped schedule, resume it in its flag's timeline.
+      </p>
+    </>
+  );
+}
+
+/** unkillVerb returns the permission that an unkill needs from the caller, who may be able only to propose it. */
+export const unkillVerb = (env: string) => (missingRole("flag.unkill", env) ? "flag.put" : "flag.unkill");
+
+/** unkill ends the kills of the flags in one write or one change request. */
+export function unkill(env: string, keys: string[], { done }: BulkOptions = {}): void {
+  const [request, subject, isBulk] = [selectionOf(env, keys), subjectOf(keys), keys.length > 1];
+  const needsOperator = unkillVerb(env) === "flag.put";
   const proposes = needsOperator || isProtected(env);
-  const proposal = { title: `Unkill ${key}`, always: needsOperator };
+  const proposal = { title: `Unkill ${subject}`, always: needsOperator };
   const warnings = signal<ProblemJson[]>([]);
   const preview = async () => {
-    const written = await write("FlagService/Unkill", { environment: env, key, write: { dryRun: true } }, proposal);
+    const written = await write("FlagService/Unkill", { ...request, write: { dryRun: true } }, proposal);
     warnings.value = warningsOf(written.receipt);
-    return written;
+    return isBulk ? namingFlags(written) : written;
   };
-  const risk = () => riskOf({ status: "off" }, editedDuringKill(env, key)?.flag ?? {}, warnings.value);
+  const risk = () => keys.map((key) => riskOf({ status: "off" }, editedDuringKill(env, key)?.flag ?? {}, warnings.value)).find(Boolean);
   openDialog({
-    title: `Unkill ${key}?`,
-    effect: () => <WriteEffect dryRun={preview} inputs={[flags.value.get(env)?.get(key)?.revision]} />,
+    title: `Unkill ${subject}?`,
+    effect: () => <WriteEffect dryRun={preview} inputs={keys.map((key) => flags.value.get(env)?.get(key)?.revision)} />,
     text: proposes
-      ? `This opens a change request. The flag stays killed in ${env} until ${needsOperator ? "an operator has approved it" : "the request is approved and applied"}.`
+      ? `This opens a change request. ${isBulk ? "The flags stay" : "The flag stays"} killed in ${env} until ${needsOperator ? "an operator has approved it" : "the request is approved and applied"}.`
       : `This takes effect in ${env} immediately.`,
-    more: () => <AfterUnkill env={env} flag={key} />,
+    more: () => (isBulk ? <AfterBulkUnkill env={env} keys={keys} /> : <AfterUnkill env={env} flag={subject} />),
     field: { label: "Reason" },
     get action() {
       return actionLabel("Unkill", risk(), proposes);
@@ -161,9 +230,10 @@ function unkill(env: string, key: string): void {
       return Boolean(risk());
     },
     act: async (comment) => {
-      const { state, receipt } = await write("FlagService/Unkill", { environment: env, key, write: { comment } }, proposal);
+      const { state, receipt } = await write("FlagService/Unkill", { ...request, write: { comment } }, proposal);
       cacheFlag(env, state);
-      reportWrite(receipt, `${key} is unkilled in ${env}.`);
+      reportWrite(receipt, `${subject} ${isBulk ? "are" : "is"} unkilled in ${env}.`);
+      done?.();
     },
   });
 }
@@ -171,7 +241,7 @@ function unkill(env: string, key: string): void {
 /** UnkillButton lets an operator unkill a flag, and an editor propose that. In a row of a list, its accessible name has the key. */
 export function UnkillButton({ env, flag = {}, inRow }: { env: string; flag?: FlagJson; inRow?: boolean }) {
   const { key = "" } = flag;
-  const verb = missingRole("flag.unkill", env) ? "flag.put" : "flag.unkill";
+  const verb = unkillVerb(env);
   return (
     <ActionButton
       verb={verb}
@@ -179,7 +249,7 @@ export function UnkillButton({ env, flag = {}, inRow }: { env: string; flag?: Fl
       of={flag}
       class={inRow ? "btn quiet" : "btn"}
       label={inRow ? `Unkill ${key}` : undefined}
-      onClick={() => unkill(env, key)}
+      onClick={() => unkill(env, [key])}
     >
       {verb === "flag.put" && !inRow ? "Propose unkill" : "Unkill"}
     </ActionButton>

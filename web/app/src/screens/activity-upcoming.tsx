@@ -50,7 +50,7 @@ function upcomingChanges(env: string, running: RolloutJson[], plans: ScheduleJso
             From {percent(Number(r.weight ?? 0))} to <b>{share >= 100 ? "all users" : percent(share)}</b>
           </>
         ),
-        about: `${until(r.holdEnd ?? "")}, if its metrics pass`,
+        about: until(r.holdEnd ?? "") + (r.metrics?.some((m) => !m.dryRun) ? ", if its metrics pass" : ""),
         pause: { verb: "rollout.pause", run: () => confirmMove(r, "pause", () => undefined) },
       };
     });

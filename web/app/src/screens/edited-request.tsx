@@ -24,6 +24,15 @@ export function EditedRequestFields({ request, rename, generatesTitle = request?
       <p class="small muted" id="request-note">
         This draft updates the request <a href={screen({ review: request.id })}>{request.title}</a>
         {request.needsApproval && ", which keeps its discussion and loses its approvals"}.
+        {generatesTitle && !request.newTitle?.trim() && (
+          <>
+            {" "}
+            A generated title replaces that title.{" "}
+            <button class="link" type="button" onClick={() => rename(request.title)}>
+              Keep the title
+            </button>
+          </>
+        )}
       </p>
     </div>
   ) : null;

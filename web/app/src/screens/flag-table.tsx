@@ -13,7 +13,7 @@ import { StatusLabel } from "../parts/status-label";
 import { withoutAdvice } from "../request-findings";
 import { hasFlagActions } from "../permissions";
 import { currentEnv, flags, rollouts } from "../store";
-import { kill, UnkillButton } from "../switch";
+import { isKillable, kill, UnkillButton } from "../switch";
 
 function statusText(state: FlagStateJson): string {
   const { kind, text } = statusOf(state);
@@ -137,8 +137,8 @@ function KillButton({ flag: key }: { flag: string }) {
   if (killed) {
     return <UnkillButton env={env} flag={flag} inRow />;
   }
-  return !flag || flag.archived || flag.kind === "config" ? null : (
-    <ActionButton verb="flag.kill" env={env} of={flag} class="btn quiet row-kill" label={`Kill ${key}`} onClick={() => kill(env, key)}>
+  return !isKillable(flag) ? null : (
+    <ActionButton verb="flag.kill" env={env} of={flag} class="btn quiet row-kill" label={`Kill ${key}`} onClick={() => kill(env, [key])}>
       <Icon name="stop" />
       Kill
     </ActionButton>

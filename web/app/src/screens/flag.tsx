@@ -78,7 +78,7 @@ function Actions({ env, state }: Props) {
         </ActionButton>
       )}
       {!state.killed && !config && (
-        <ActionButton verb="flag.kill" env={env} of={flag} class="btn danger" onClick={() => kill(env, key)}>
+        <ActionButton verb="flag.kill" env={env} of={flag} class="btn danger" onClick={() => kill(env, [key])}>
           <Icon name="stop" />
           Kill
         </ActionButton>

@@ -3,6 +3,7 @@ import { signal } from "@preact/signals";
 import { useMemo, useState } from "preact/hooks";
 import { api } from "../api";
 import { navigate, href, query, screen } from "../address";
+import { without } from "../draft";
 import { FirstRun } from "../first-run";
 import { columnsOf, countValues, matcher, type Row, rowsOf, sortRows, statusOf } from "../flag-rows";
 import { counted } from "../format";
@@ -15,6 +16,7 @@ import { Skeleton } from "../parts/skeleton";
 import { withStorage } from "../preferences";
 import { targetsOf } from "../promotion-paths";
 import { environment, environments, flags, currentEnv, reviews, rollouts } from "../store";
+import { isKillable, kill, unkill, unkillVerb } from "../switch";
 import { differsBetween, FlagTable } from "./flag-table";
 import { usePreview } from "./effect";
 
@@ -130,9 +132,27 @@ function Picker({ name, options, isUsed }: { name: "tag" | "owner"; options: [st
 
 function BulkActions({ env, keys, archived, clear }: { env: string; keys: string[]; archived: boolean; clear: () => void }) {
   const bulk = () => import("./flag-bulk");
+  const states = flags.value.get(env);
+  const killable = keys.filter((key) => isKillable(states?.get(key)?.flag));
+  const killed = keys.filter((key) => states?.get(key)?.killed);
   return (
     <div class="bulk-actions" role="group" aria-label="Selected flags">
       <b role="status">{keys.length.toLocaleString("en")} selected</b>
+      {killable.length > 0 && (
+        <ActionButton
+          verb="flag.kill"
+          env={env}
+          class="btn danger"
+          onClick={() => kill(env, killable, { skipped: without(keys, killable), done: clear })}
+        >
+          Kill
+        </ActionButton>
+      )}
+      {killed.length > 0 && (
+        <ActionButton verb={unkillVerb(env)} env={env} onClick={() => unkill(env, killed, { done: clear })}>
+          Unkill
+        </ActionButton>
+      )}
       {!archived &&
         [true, false].map((on) => (
           <ActionButton

@@ -12,7 +12,7 @@ export function KillSwitch({ env, flag }: { env: string; flag: string }) {
   return state.killed ? (
     <UnkillButton env={env} flag={state.flag} />
   ) : (
-    <ActionButton verb="flag.kill" env={env} of={state.flag} class="btn danger" label={`Kill ${flag}`} onClick={() => kill(env, flag)}>
+    <ActionButton verb="flag.kill" env={env} of={state.flag} class="btn danger" label={`Kill ${flag}`} onClick={() => kill(env, [flag])}>
       <Icon name="stop" />
       Kill
     </ActionButton>

@@ -1,1 +1,0 @@
-import{Aa as t,Ba as n,Uc as g,Xc as a,rc as f,xb as r}from"./chunk-2FQPVUKE.js";function u({env:o,flag:i}){let l=r.value.get(o)?.get(i);return!l||l.flag?.kind==="config"?null:l.killed?t(a,{env:o,flag:l.flag}):t(f,{verb:"flag.kill",env:o,of:l.flag,class:"btn danger",label:`Kill ${i}`,onClick:()=>g(o,i),children:[t(n,{name:"stop"}),"Kill"]})}export{u as a};

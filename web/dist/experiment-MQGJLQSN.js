@@ -1,1 +1,0 @@
-import{b as o,c as r}from"./chunk-QTZBTRFJ.js";import"./chunk-VC2HR3E6.js";import"./chunk-7RFQQGZD.js";import"./chunk-TFXQT22E.js";import"./chunk-YD6YDARX.js";import"./chunk-SOK6NZEK.js";import"./chunk-PFHID7GK.js";import"./chunk-UQVJ3SMB.js";import"./chunk-5X45LKWC.js";import"./chunk-2FQPVUKE.js";export{r as Experiment,o as State};

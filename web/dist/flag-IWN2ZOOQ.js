@@ -1,1 +1,0 @@
-import{Hb as o}from"./chunk-5X45LKWC.js";import"./chunk-2FQPVUKE.js";export{o as Flag};

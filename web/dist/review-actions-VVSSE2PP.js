@@ -1,1 +1,0 @@
-import{a as o,b as r}from"./chunk-I5D7ALGG.js";import"./chunk-ICPR3BWT.js";import"./chunk-SOK6NZEK.js";import"./chunk-6UACTC46.js";import"./chunk-2XHFYKU4.js";import"./chunk-PFHID7GK.js";import"./chunk-UQVJ3SMB.js";import"./chunk-5X45LKWC.js";import"./chunk-2FQPVUKE.js";export{r as ReviewActions,o as confirmCancel};

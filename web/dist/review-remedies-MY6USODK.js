@@ -1,1 +1,0 @@
-import{a as o,b as r,c as m}from"./chunk-6UACTC46.js";import"./chunk-2XHFYKU4.js";import"./chunk-PFHID7GK.js";import"./chunk-UQVJ3SMB.js";import"./chunk-5X45LKWC.js";import"./chunk-2FQPVUKE.js";export{o as editActions,r as editAlternative,m as unblockActions};

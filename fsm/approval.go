@@ -155,13 +155,13 @@ func (ct *changeTransition) approvalValid(a ChangeApproval) bool {
 		ct.draft.state.Eligible(a.By, ct.draft.policies().governance().Approvers)
 }
 
-// collectRollbackApproval records a rollback request and reports whether the rollback may run now. An operator may roll back alone.
-// Otherwise, if the policy requires n approvals, n+1 distinct actors must request it, and n of them must be approvers. A request counts
-// only if its actor is not a workload and still has the permission and the items have not changed since.
+// collectRollbackApproval records a rollback request and reports whether the rollback may run now. An operator may roll back alone,
+// unless flagExposedByRollback finds a flag. Otherwise, if the policy requires n approvals, n+1 distinct actors must request it, and n of
+// them must be approvers. A request counts only if its actor is not a workload and still has the permission and the items have not changed
+// since.
 func (ct *changeTransition) collectRollbackApproval(c TransitionChange) bool {
 	s, needed := ct.draft.state, ct.draft.policies().governance().RequiredApprovals
-	if needed == 0 || canBypassApprovals(s, ct.actor(), model.Scope{Tenant: ct.draft.env.tenant, Environment: ct.draft.env.key}) &&
-		ct.checkScope(ct.actor(), verbOverride) == nil {
+	if needed == 0 || ct.mayOverrideApprovals() && ct.flagExposedByRollback() == "" {
 		return true
 	}
 	currentHash := ct.change.itemsHash(ct.draft.env)
@@ -187,6 +187,9 @@ func (ct *changeTransition) collectRollbackApproval(c TransitionChange) bool {
 		return false
 	}
 	ct.noop = false
+	ct.rollbackApprovals = slices.DeleteFunc(slices.Clone(ct.change.Undo), func(a ChangeApproval) bool {
+		return a.Hash != currentHash || !may(a) || !ct.approvalValid(a)
+	})
 	return true
 }
 

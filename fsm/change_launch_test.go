@@ -2,12 +2,14 @@ package fsm_test
 
 import (
 	"bytes"
+	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/require"
 
 	"github.com/hoistflags/hoist/fsm"
 	"github.com/hoistflags/hoist/fsm/model"
+	"github.com/hoistflags/hoist/internal/replay/stateversion"
 )
 
 const stepsWithManualHold = `[{"setWeight":10},{"hold":{}},{"setWeight":50},{"hold":"1h"},{"approval":{}}]`
@@ -386,5 +388,33 @@ func TestTimedLaunch_NeedsItsOwnRequestUnderEveryPolicy(t *testing.T) {
 		require.Zero(t, n.percentServedOn("f"))
 		n.applyViaApprovedRequest(rolloutTransition(id, model.RolloutActionRetry))
 		require.InDelta(t, 10, n.percentServedOn("f"), 2)
+	}
+}
+
+func TestTimedLaunch_IncludesPlanWithOnlyDryRuns(t *testing.T) {
+	for _, c := range []struct {
+		dryRun       string
+		version      int
+		needsRequest bool
+	}{
+		{".*", stateversion.DryRunPlans, true},
+		{"errors", stateversion.DryRunPlans, false},
+		{".*", stateversion.DryRunPlans - 1, false},
+	} {
+		n := nodeOfVersion(t, c.version)
+		n.putFlags(flagServingOff("f"))
+		n.mustApply(fsm.SetPolicy{Scope: dev, Policy: model.Policy{Protected: new(true), RequiredApprovals: new(2)}})
+		metrics := errorMetricJSON + "," + strings.Replace(errorMetricJSON, "errors", "timeouts", 1)
+		start := fsm.StartRollout{Scope: dev, Plan: decodePlan(t, `{"name":"p","flag":"f","target":{"variant":"on"},"steps":`+
+			twoHeldWeights+`,"analysis":{"dryRun":["`+c.dryRun+`"],"background":{"metrics":[`+metrics+`]}}}`)}
+		if !c.needsRequest {
+			n.mustApply(start)
+			continue
+		}
+		require.Contains(t, n.requireRejected(model.KindProtected, start).Detail, "remove one from analysis.dryRun")
+		n.requireRejected(model.KindProtected, devBatch(start))
+		id := model.RolloutID("p", n.applyViaApprovedRequest(start))
+		n.transitionRollout(id, model.RolloutActionAbort)
+		n.requireRejected(model.KindProtected, rolloutTransition(id, model.RolloutActionRetry))
 	}
 }

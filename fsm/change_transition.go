@@ -137,6 +137,8 @@ type changeTransition struct {
 	noop      bool   // the action is a no-op
 	auditCode string // replaces why as the audit reason if why quotes an error
 	verb      string // audit verb; empty means the action's default
+
+	rollbackApprovals []ChangeApproval // the approvals that permit the rollback of a promotion
 }
 
 // beginChange starts an action on an existing change request. It fails if the status does not allow the action.
@@ -465,15 +467,26 @@ func (ct *changeTransition) apply() error {
 // tagAuditEvents makes all audit events of this entry carry the request's correlation ID and approvers.
 func (ct *changeTransition) tagAuditEvents() {
 	var names []string
-	for _, a := range ct.change.Approvals {
-		if a.Hash == ct.change.Hash {
-			names = append(names, cmp.Or(a.By.ID, a.By.Email, a.By.Kind))
-		}
+	for _, a := range ct.permittingApprovals() {
+		names = append(names, cmp.Or(a.By.ID, a.By.Email, a.By.Kind))
 	}
 	ct.draft.approverNames = strings.Join(names, ",")
 	p := *ct.draft.proposal
 	p.Correlation = ct.change.Correlation
 	ct.draft.proposal = &p
+}
+
+// permittingApprovals returns the approvals that permit the action. Those of a promotion do not cover its rollback.
+func (ct *changeTransition) permittingApprovals() []ChangeApproval {
+	if ct.draft.state.version < stateversion.ReviewedRollbacks {
+		return ct.change.currentApprovals()
+	}
+	return ifElse(ct.action == ChangeActionRollback, ct.rollbackApprovals, ct.change.currentApprovals())
+}
+
+// currentApprovals returns the approvals of the current diff.
+func (c *Change) currentApprovals() []ChangeApproval {
+	return slices.DeleteFunc(slices.Clone(c.Approvals), func(a ChangeApproval) bool { return a.Hash != c.Hash })
 }
 
 // applyDue applies a change request at its scheduled time. A failure is final: no caller is waiting to retry, and the change may be wrong

@@ -10,7 +10,8 @@ import (
 )
 
 // This file decides which definitions an emergency change may write. It may reduce exposure (exposure.go). Two exceptions exist for what
-// has no off variant to move users to: movesUsersToLargestVariant and undoesConfigValue.
+// has no off variant to move users to: movesUsersToLargestVariant and undoesConfigValue. None of these may expose a dependent flag
+// (exposure_graph.go).
 
 // allowsInEmergency reports whether an emergency change may write the definition of an item edit.
 func (d policyDraft) allowsInEmergency(t *itemEdit) bool {
@@ -24,7 +25,7 @@ func (e *Environment) AllowsInEmergency(c Command) bool {
 	if !exists || c.target().Object != model.ObjectFlag {
 		return false
 	}
-	t := &itemEdit{kind: model.ObjectFlag, before: it, after: it, overrides: e.Overrides(it.Key)}
+	t := e.proposedEdit(it, nil)
 	if restore, ok := c.(Restore); ok {
 		if v := restore.keptVersion(e); v != nil && t.isPreviousConfigValue(v.Record) {
 			return true
@@ -36,7 +37,8 @@ func (e *Environment) AllowsInEmergency(c Command) bool {
 		return false
 	}
 	t.flag = put.Flag.WithRanges(it.Flag())
-	return t.reducesExposureInEmergency(StateVersion) || t.movesUsersToLargestVariant(StateVersion)
+	return (t.reducesExposureInEmergency(StateVersion) || t.movesUsersToLargestVariant(StateVersion)) &&
+		e.exposedDependent(StateVersion, []*itemEdit{t}) == ""
 }
 
 // emergencyRule returns the rule for emergency changes. Guards and requests keep the stricter rule.

@@ -163,8 +163,8 @@ func generateEditedFlag(t *rapid.T) (before, after string) {
 	return flagWithVariantsAB(state[0] == "on", otherwise[0], rules[0]...), flagWithVariantsAB(state[1] == "on", otherwise[1], rules[1]...)
 }
 
-func TestOnlyReducesExposure_AgreesWithEvaluator(t *testing.T) {
-	var users []*evaluator.Context
+// usersWithPlans returns contexts with and without a key and the attribute plan.
+func usersWithPlans() (users []*evaluator.Context) {
 	for i := range 40 {
 		key := strings.TrimPrefix(fmt.Sprint(i), "0") // the first user has none
 		users = append(users, evaluator.NewContext(key))
@@ -172,7 +172,11 @@ func TestOnlyReducesExposure_AgreesWithEvaluator(t *testing.T) {
 			users = append(users, evaluator.NewContext(key, evaluator.Attribute{Name: "plan", Value: evaluator.String(plan)}))
 		}
 	}
-	reductions := 0
+	return users
+}
+
+func TestOnlyReducesExposure_AgreesWithEvaluator(t *testing.T) {
+	users, reductions := usersWithPlans(), 0
 	proptest.Check(t, func(rt *rapid.T) {
 		for range 10 {
 			old, edited := generateEditedFlag(rt)

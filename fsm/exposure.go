@@ -13,9 +13,9 @@ import (
 
 // This file decides whether a write only reduces exposure. It evaluates no contexts, and reports false whenever it is unsure.
 
-// OnlyReducesExposure reports whether the commands, applied to e, only move users to the off variants of their flags. The result depends
-// on e: lowering 50 % to 25 % does not reduce exposure once the flag is at 0 %. The commands may also edit names, descriptions and tags,
-// but the result is false if they do nothing else, or if there are none.
+// OnlyReducesExposure reports whether the commands, applied to e, only move users to the off variants of their flags, and expose no
+// dependent flag (exposure_graph.go). The result depends on e: lowering 50 % to 25 % does not reduce exposure once the flag is at 0 %. The
+// commands may also edit names, descriptions and tags, but the result is false if they do nothing else, or if there are none.
 func (e *Environment) OnlyReducesExposure(commands []Command) bool {
 	return e.onlyReducesExposureSince(StateVersion, latestRevision, commands)
 }
@@ -40,6 +40,7 @@ func (e *Environment) commandsReduceExposure(stateVersion int, commands []Comman
 
 // onlyReducesExposureSince is OnlyReducesExposure for commands whose definitions are based on a revision.
 func (e *Environment) onlyReducesExposureSince(stateVersion int, revision uint64, commands []Command) (reduces bool) {
+	var edits []*itemEdit
 	for _, c := range commands {
 		it, exists := e.item(model.ObjectFlag, c.target().Key)
 		isSafe, onlyDescribes := false, false
@@ -59,13 +60,14 @@ func (e *Environment) onlyReducesExposureSince(stateVersion int, revision uint64
 			isSafe = flagrule.OnlyMovesUsersOff(stateVersion, before, &served, e.Overrides(it.Key))
 			onlyDescribes = isSafe && bytes.Equal(served.Canonical(), before.Canonical()) &&
 				!bytes.Equal(after.Canonical(), before.Canonical())
+			edits = append(edits, e.proposedEditFrom(it, before, after))
 		}
 		if !isSafe {
 			return false
 		}
 		reduces = reduces || !onlyDescribes
 	}
-	return reduces
+	return reduces && e.exposedDependent(stateVersion, edits) == ""
 }
 
 // comparableFlagAt returns a flag as it was at a revision, if its default and its rules still serve what they did then. Otherwise it

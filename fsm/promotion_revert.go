@@ -1,6 +1,7 @@
 package fsm
 
 import (
+	"cmp"
 	"slices"
 
 	"github.com/hoistflags/hoist/evaluator"
@@ -37,6 +38,54 @@ func (d *draft) restorePromotedItems(c *Change) error {
 	return nil
 }
 
+// mayOverrideApprovals reports whether the actor has the operator's permission to roll back the promotion alone.
+func (ct *changeTransition) mayOverrideApprovals() bool {
+	env := model.Scope{Tenant: ct.draft.env.tenant, Environment: ct.draft.env.key}.Target(model.ObjectEnvironment, ct.draft.env.key)
+	return Can(ct.draft.state, ct.actor(), verbOverride, env) == nil && ct.checkScope(ct.actor(), verbOverride) == nil
+}
+
+// flagExposedByRollback returns a flag whose users the rollback can move away from the off variant, if the policy lets no operator release
+// a feature alone. Otherwise it returns "".
+func (ct *changeTransition) flagExposedByRollback() string {
+	d := ct.draft
+	if d.state.version < stateversion.ReviewedRollbacks {
+		return ""
+	}
+	if g := d.policies().governance(); !g.Protected || g.Rollouts == model.RolloutsDirect {
+		return ""
+	}
+	trial := d.scratchCopy()
+	if trial.restorePromotedItems(ct.change) != nil {
+		return "" // the rollback fails with the same error
+	}
+	return d.before.exposedFlag(trial.edits)
+}
+
+// FlagExposedByRollback returns the flag because of which an operator needs approval to roll back a completed promotion. It returns "" if
+// there is none, or if the actor needs approval anyway.
+func (s *State) FlagExposedByRollback(e *Environment, promotion *Change, by model.Actor) string {
+	if promotion.Status != ChangeCompleted || promotion.detail == nil {
+		return ""
+	}
+	ct := s.trialTransition(e, promotion, by, 0)
+	if !ct.mayOverrideApprovals() {
+		return ""
+	}
+	return ct.flagExposedByRollback()
+}
+
+// openRollbackReview opens a review if a rollback in a protected environment has skipped the approvals that the policy requires.
+func (ct *changeTransition) openRollbackReview(c TransitionChange) error {
+	d := ct.draft
+	if d.state.version < stateversion.ReviewedRollbacks {
+		return nil
+	}
+	if g := d.policies().governance(); !g.Protected || g.RequiredApprovals == 0 || len(ct.rollbackApprovals) > 0 {
+		return nil
+	}
+	return d.policies().openReview(c, recordf("emergency: rollback of the %s", ct.change.Title), cmp.Or(c.Comment, d.proposal.Comment))
+}
+
 // reviewRollback carries the action "rollback" over to the promotion's revert request, and reports whether the rollback may run now.
 // permitted is the result of collectRollbackApproval. The action opens the request, or else counts as an approval of it.
 func (ct *changeTransition) reviewRollback(c TransitionChange, permitted bool) (bool, error) {
@@ -68,7 +117,7 @@ func (ct *changeTransition) reviewRollback(c TransitionChange, permitted bool) (
 		request.commit()
 		ct.previous, _ = d.env.Change(ct.change.ID) // ending the request may have evicted the details of the stored promotion
 		if isApproved {
-			permitted, ct.verb = true, ""
+			permitted, ct.verb, ct.rollbackApprovals = true, "", own.currentApprovals()
 		}
 	}
 	if permitted || ct.change.RevertedBy != "" || ct.change.detail.bytes > maxChangeBytes/2 || len(ct.change.detail.images) > maxIDs {

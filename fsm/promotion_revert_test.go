@@ -2,6 +2,8 @@ package fsm_test
 
 import (
 	"fmt"
+	"slices"
+	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -9,6 +11,7 @@ import (
 	"github.com/hoistflags/hoist/evaluator"
 	"github.com/hoistflags/hoist/fsm"
 	"github.com/hoistflags/hoist/fsm/model"
+	"github.com/hoistflags/hoist/internal/replay/stateversion"
 )
 
 // revertRequest returns the open request that rolls back the promotion.
@@ -191,4 +194,108 @@ func TestPromotion_OpeningAndRollbackRespectTheLimitOfOpenRequests(t *testing.T)
 	p.mustApply(changeTransition(staging, last, fsm.ChangeActionCancel))
 	require.False(t, p.requestRollback(ed, false))
 	require.NotNil(t, p.revertRequest())
+}
+
+func (p *pendingPromotion) protectStaging(rollouts string) {
+	p.mustApply(fsm.SetPolicy{Scope: staging, Policy: model.Policy{Protected: new(true), Rollouts: &rollouts}})
+}
+
+// openReviews returns the open reviews of staging.
+func (p *pendingPromotion) openReviews() []*fsm.Change {
+	return slices.DeleteFunc(p.envAt(staging).Changes(), func(c *fsm.Change) bool { return c.Kind != fsm.ChangeReview || !c.Open() })
+}
+
+func TestRollback_ByOperatorOpensReviewOrRequest(t *testing.T) {
+	const a, b, off = `{"variant":"a"}`, `{"variant":"b"}`, `{"variant":"off"}`
+	serving := func(otherwise string) string { return flagWithVariantsAB(true, otherwise) }
+	pilot := flagWithVariantsAB(true, off, ruleWithClause("r", `{"operator":"segment","values":["s"]}`, a))
+	const one, two = `{"key":"s","include":["1"]}`, `{"key":"s","include":["1","2"]}`
+	for name, c := range map[string]struct {
+		before, promoted, segmentBefore, segmentPromoted string
+		later                                            string // written after the promotion
+		exposed                                          string
+	}{
+		"released":            {serving(off), serving(a), one, one, "", ""},
+		"raised":              {serving(splitJSON("a=10 off=90", "")), serving(splitJSON("a=50 off=50", "")), one, one, "", ""},
+		"lowered":             {serving(splitJSON("a=50 off=50", "")), serving(splitJSON("a=10 off=90", "")), one, one, "", "f"},
+		"other variant":       {serving(a), serving(b), one, one, "", ""},
+		"disabled":            {serving(a), flagWithVariantsAB(false, a), one, one, "", "f"},
+		"other off value":     {strings.Replace(serving(off), `"value":"off"`, `"value":"x"`, 1), serving(off), one, one, "", "f"},
+		"widened segment":     {pilot, pilot, one, two, "", ""},
+		"narrowed segment":    {pilot, pilot, two, one, "", "f"},
+		"dependent needs off": {serving(off), serving(a), one, one, dependentFlagJSON("d", prerequisiteField("f", "off"), a), "d"},
+		"later edit":          {serving(b), serving(a), one, one, serving(off), "f"},
+	} {
+		for _, rollouts := range []string{model.RolloutsDirect, model.RolloutsTemplates, model.RolloutsApproval} {
+			for _, version := range []int{stateversion.ReviewedRollbacks - 1, stateversion.ReviewedRollbacks} {
+				t.Run(fmt.Sprint(name, "/", rollouts, "/", version), func(t *testing.T) {
+					n := nodeOfVersion(t, version)
+					n.mustApply(fsm.PutSegment{Scope: staging, Segment: putSegmentCommand(t, c.segmentBefore).(fsm.PutSegment).Segment})
+					n.mustApply(putSegmentCommand(t, c.segmentPromoted))
+					n.putFlagsIn(staging, c.before)
+					n.putFlags(c.promoted)
+					p, otto := promoteAllForRollback(n), n.createToken("otto", model.Grant{Role: model.RoleOperator})
+					if c.later != "" {
+						n.putFlagsIn(staging, c.later)
+					}
+					p.protectStaging(rollouts)
+					isGated := version == stateversion.ReviewedRollbacks
+					if isGated && rollouts != model.RolloutsDirect && c.exposed != "" {
+						promotion := n.changeRequest(staging, p.id)
+						require.Equal(t, c.exposed, n.store.State().FlagExposedByRollback(n.envAt(staging), promotion, otto))
+						require.False(t, p.requestRollback(otto, true))
+						require.False(t, p.requestRollback(otto, true), "the operator cannot approve the request")
+						require.True(t, p.requestRollback(p.bob, true))
+						require.Empty(t, p.openReviews())
+						return
+					}
+					require.True(t, p.requestRollback(otto, true))
+					require.Equal(t, isGated, len(p.openReviews()) == 1)
+					requireSameStateAfterReload(t, n)
+				})
+			}
+		}
+	}
+}
+
+func TestRollback_NamesOnlyItsOwnApprovers(t *testing.T) {
+	approversOfRollback := func(p *pendingPromotion) string {
+		events := p.store.State().Audit(0, 1000)
+		return events[len(events)-1].Approvals
+	}
+	p, _ := newCompletedPromotion(t)
+	require.True(t, p.requestRollback(p.createToken("otto", model.Grant{Role: model.RoleOperator}), false))
+	require.Empty(t, approversOfRollback(p))
+	require.Empty(t, p.openReviews(), "staging is not protected")
+
+	p, ed := newCompletedPromotion(t)
+	require.False(t, p.requestRollback(ed, false))
+	require.True(t, p.requestRollback(p.createToken("cy", model.Grant{Role: model.RoleApprover}), false))
+	require.Equal(t, "cy", approversOfRollback(p))
+}
+
+func TestRollback_ReviewOfSegmentNeedsWideScope(t *testing.T) {
+	n := newNode(t)
+	n.putFlags(ownedBy("payments", flagServingOn("f", "")))
+	n.putFlagsIn(staging, ownedBy("payments", flagServingOff("f")))
+	n.mustApply(putSegmentCommand(t, `{"key":"s","include":["1"]}`))
+	p := promoteAllForRollback(n)
+	p.protectStaging(model.RolloutsDirect)
+	require.True(t, p.requestRollback(p.createToken("otto", model.Grant{Role: model.RoleOperator}), false))
+	approve := changeTransition(staging, p.openReviews()[0].ID, fsm.ChangeActionApprove)
+	pia := p.createToken("pia", model.Grant{Role: model.RoleApprover, Scope: model.Selector{"owner:payments"}})
+	p.requireProposalRejected(model.KindDenied, p.proposalFrom(pia, approve))
+	p.mustApplyBy(p.bob, approve)
+	require.Empty(t, p.openReviews())
+}
+
+func TestRollback_ByOperatorDeletesFlagUnlessItIsKilled(t *testing.T) {
+	for _, isKilled := range []bool{false, true} {
+		p, _ := newCompletedPromotion(t)
+		p.protectStaging(model.RolloutsApproval)
+		if isKilled {
+			p.mustApply(fsm.Kill{Scope: staging, Key: "a"})
+		}
+		require.Equal(t, !isKilled, p.requestRollback(p.createToken("otto", model.Grant{Role: model.RoleOperator}), false))
+	}
 }

@@ -20,11 +20,6 @@ const (
 	verbUpdateKill = "flag.update-kill" // change what a killed flag serves
 )
 
-// canBypassApprovals reports whether the actor may act without the approvals that others need.
-func canBypassApprovals(s *State, a model.Actor, scope model.Scope) bool {
-	return Can(s, a, verbOverride, scope.Target(model.ObjectEnvironment, scope.Environment)) == nil
-}
-
 // checkProtection is the policy check of every direct write to an environment. It rejects launches that need approval
 // (change_launch.go) and edits of a protected environment. In an emergency, a caller with the permission and a reason may still reduce
 // exposure. checkEmergency verifies that after the command has run.
@@ -77,14 +72,39 @@ func (d *draft) newProtectedError(c Command) *model.Error {
 }
 
 func (d policyDraft) protectedError(c Command, more messageText) *model.Error {
+	subject, alternative := d.protectedSubject(c)
 	return withDetail(d.newProtectedError(c),
 		textf(
-			"%s is protected: its flags and segments change through a change request that %s; send the same write with a title for the request "+
-				"(`--change TITLE` on the command line, the header Hoist-Change over REST), or open a promotion; kill and abort always work directly%s",
+			"%s is protected: %[4]s through a change request that %[2]s; send the same write with a title for the request "+
+				"(`--change TITLE` on the command line, the header Hoist-Change over REST)%[5]s; kill and abort always work directly%[3]s",
 			d.env.key,
 			approvalsText(d.governance().RequiredApprovals),
 			more,
+			subject,
+			alternative,
 		))
+}
+
+// protectedSubject returns what a rejected command would change, and the other way to change that, if there is one.
+func (d policyDraft) protectedSubject(c Command) (subject, alternative messageText) {
+	nested := nestedCommands(d.state, c)
+	if at := slices.IndexFunc(nested, d.editsEnvironment); at >= 0 {
+		c = nested[at]
+	}
+	switch c.target().Object {
+	case model.ObjectTemplate:
+		return textf("its templates change"), messageText{}
+	case model.ObjectRoute:
+		return textf("its routes change"), messageText{}
+	case model.ObjectExperiment:
+		return textf("its experiments end"), messageText{}
+	case model.ObjectRollout:
+		return textf("its rollouts are aborted to a percentage"), messageText{}
+	}
+	if slices.Contains([]string{verbPutSchedule, verbDropSchedule, verbPauseSchedule, verbResumeSchedule}, c.Verb()) {
+		return textf("its schedules change"), messageText{}
+	}
+	return textf("its flags and segments change"), textf(", or open a promotion")
 }
 
 func approvalsText(n int) messageText {
@@ -117,9 +137,23 @@ func (d policyDraft) checkEmergency(c Command) error {
 	if len(changed) == 0 {
 		return nil
 	}
-	m, err := newChange(d.draft, c, &Change{Kind: ChangeReview, Status: ChangePending, Author: d.proposal.Actor, Base: d.state.index,
-		Notes: cmp.Or(reasonOf(c), d.proposal.Comment), Title: recordf("emergency: %s %s",
-			c.Verb(), strings.Join(changed[:min(5, len(changed))], ", "))})
+	if d.reduceOnly {
+		if exposed := d.before.exposedDependent(d.state.version, d.edits); exposed != "" {
+			return d.emergencyError(c, textf("an emergency change can only reduce exposure, but this one can move users of the dependent "+
+				"flag %s away from its off variant; to stop the feature, run hoist flag kill %s "+
+				"or hoist flag disable %[2]s --comment REASON",
+				exposed, ifElse(len(changed) == 1, verbatim(changed[0]), textf("KEY"))).WithAdvice())
+		}
+	}
+	return d.openReview(c, recordf("emergency: %s %s", c.Verb(), strings.Join(changed[:min(5, len(changed))], ", ")),
+		cmp.Or(reasonOf(c), d.proposal.Comment))
+}
+
+// openReview opens the review of a write that has skipped approval.
+func (d policyDraft) openReview(c Command, title, notes string) error {
+	m, err := newChange(d.draft, c, &Change{
+		Kind: ChangeReview, Status: ChangePending, Author: d.proposal.Actor, Base: d.state.index, Notes: notes, Title: title,
+	})
 	if err != nil {
 		return err
 	}
@@ -152,6 +186,11 @@ func (d policyDraft) reduceOnlyError(c Command) error {
 	if len(d.edits) == 1 && d.edits[0].kind == model.ObjectFlag {
 		only = d.withEndDateRemedy(d.edits[0], d.withConfigRemedy(d.edits[0], only))
 	}
+	return d.emergencyError(c, only)
+}
+
+// emergencyError rejects an emergency change. only states the limit that it exceeds.
+func (d policyDraft) emergencyError(c Command, only messageText) error {
 	if d.proposal.Actor.Kind == model.ActorBreakGlass {
 		return deniedError(c.Verb(), c.target(), textf("%s; anything else needs a change request", only))
 	}

@@ -100,13 +100,15 @@ func TestTemplatePolicy_OnlyTheUnchangedPlanStartsDirectly(t *testing.T) {
 		"argument":         func(c *fsm.StartRollout) { c.Plan.Analysis.Args["service"] = "idle" },
 		"attribute":        func(c *fsm.StartRollout) { c.Plan.Target.By = "absent" },
 		"steps":            func(c *fsm.StartRollout) { c.Plan.Steps = c.Plan.Steps[2:] },
-		"dry-run metric":   func(c *fsm.StartRollout) { c.Plan.Analysis.DryRun = []string{"errors"} },
 		"name":             func(c *fsm.StartRollout) { c.Plan.Name = "other" },
 	} {
 		c := startFromTemplateCommand(t, "f")
 		change(&c)
 		require.Contains(t, n.requireRejected(model.KindProtected, c).Detail, "only from a template", name)
 	}
+	dryRun := startFromTemplateCommand(t, "f")
+	dryRun.Plan.Analysis.DryRun = []string{"errors"}
+	require.Contains(t, n.requireRejected(model.KindProtected, dryRun).Detail, "without analysis")
 	require.Equal(t, "standard", n.rollout(model.RolloutID("f", n.mustApply(startFromTemplateCommand(t, "f")).Revision)).Template)
 }
 

@@ -78,7 +78,7 @@ var edits = []edit{
 	{current: "a rollout of this variant completed here recently, so rollbackWindow skips the steps",
 		stored: "the variant landed here recently: rollbackWindow lets it land at once"},
 	{
-		current: "%s is protected: its flags and segments change through a change request that %s; send the same write with a title for the request (`--change TITLE` on the command line, the header Hoist-Change over REST), or open a promotion; kill and abort always work directly%s",
+		current: "%s is protected: %[4]s through a change request that %[2]s; send the same write with a title for the request (`--change TITLE` on the command line, the header Hoist-Change over REST)%[5]s; kill and abort always work directly%[3]s",
 		stored:  "%s is protected: its declarations change through a Change that %s; send the same write with a title for the change (`--change TITLE` on the command line, the header Hoist-Change over REST), or open a promotion; kill and abort always work directly%s",
 	},
 	{current: "%s; anything else needs a change request",

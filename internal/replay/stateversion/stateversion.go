@@ -201,4 +201,8 @@ const (
 	PartialAborts     = 12 // an abort can store a split that keeps a percentage of the rollout's users
 	SupersededPauses  = 12 // a rollout keeps the manual pauses of the rollout that it supersedes
 	StoppedStarts     = 12 // a requested start conflicts with a later abort or pause of a rollout of its candidate
+
+	DependentExposure = 12 // an edit that moves users of a dependent flag away from its off variant does not reduce exposure
+	ReviewedRollbacks = 12 // an operator's rollback of a promotion opens a review or a request, and a rollback names its own approvers
+	DryRunPlans       = 12 // a plan whose metrics are all dry runs counts as a plan without analysis
 )

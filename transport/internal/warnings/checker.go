@@ -56,6 +56,7 @@ var warningChecks = []warningCheck{
 	(*Checker).clientWarnings,
 	(*Checker).approverWarnings,
 	(*Checker).promotionWarnings,
+	(*Checker).rollbackWarnings,
 }
 
 // Check returns the warnings of a write. A retry sees the state after its first attempt, so it gets only those that do not depend on the

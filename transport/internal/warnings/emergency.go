@@ -1,6 +1,8 @@
 package warnings
 
 import (
+	"context"
+
 	"github.com/hoistflags/hoist/fsm"
 	"github.com/hoistflags/hoist/fsm/model"
 	"github.com/hoistflags/hoist/transport/internal/problem"
@@ -24,4 +26,20 @@ func emergencyWarnings(w *Write) problem.List {
 		}
 	}
 	return nil
+}
+
+// rollbackWarnings explains to an operator why the rollback of a promotion was only requested.
+func (*Checker) rollbackWarnings(_ context.Context, w *Write) problem.List {
+	env, promotion, ok := w.After.Change(w.Caller.Tenant, w.rollsBack)
+	if !ok {
+		return nil
+	}
+	flag := w.After.FlagExposedByRollback(env, promotion, w.Caller.Actor)
+	if flag == "" {
+		return nil
+	}
+	warning := problem.New(problem.NeedsApproval,
+		"this rollback can move users of %s away from its off variant, so the policy of %s requires approval even from an operator",
+		flag, env.Key())
+	return problem.List{warning.About(model.ObjectFlag, flag).WithRemedy("to limit harm meanwhile, kill or disable the faulty flag")}
 }

@@ -54,6 +54,7 @@ type commandSummary struct {
 	commandWarnings   problem.List // follow from the command alone
 	urgentWarnings    problem.List // replace the checks against clients
 	schedules         scheduleNotes
+	rollsBack         string // the ID of the promotion whose rollback the command performs or requests
 }
 
 // SetCommand notes what the checks need to know about a command that was built from a state.
@@ -69,6 +70,9 @@ func (w *Write) SetCommand(state *fsm.State, cmd fsm.Command) {
 	switch cmd.(type) {
 	case fsm.Kill, fsm.KillRollouts, fsm.FireTrigger:
 		w.kills = true
+	}
+	if move, ok := cmd.(fsm.TransitionChange); ok && move.Move == fsm.ChangeActionRollback {
+		w.rollsBack = move.ID
 	}
 	if MayLaunch(cmd) {
 		w.Launch = cmd

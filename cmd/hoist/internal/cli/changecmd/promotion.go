@@ -439,7 +439,8 @@ func promotionRollbackCommand(a *command.App) *cobra.Command {
 		Short: "Revert a promotion",
 		Args:  command.Takes("ID"),
 		Long: `Atomically restore the definitions from before a promotion, including splits, so that users get their earlier variants again. An operator can
-roll back alone. Otherwise the command opens a change request, which needs as many approvals as a promotion. Approvers review it with
+roll back alone. In a protected environment that opens a review, and under --rollouts approval or templates it must move no user away from
+an off variant. Otherwise the command opens a change request, which needs as many approvals as a promotion. Approvers review it with
 "hoist change", or run the same command. If an item was edited after the promotion, the command lists it and changes nothing, unless --force
 is set.`,
 		Example: "  hoist promotion rollback 0192f000-0000-7000-8000-000000000001 --comment \"errors since 14:02\"",

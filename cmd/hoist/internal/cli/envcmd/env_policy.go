@@ -40,6 +40,7 @@ through change requests and promotions.
 Protection does not cover rollouts and experiments. With --rollouts approval, starting one also requires a change request.
 With --rollouts templates, so does every start except that of a rollout from an unchanged template, and so does every edit of a template.
 Pause, abort and kill never require approval. A kill requires the operator role, or the editor role with --editors-may-kill.
+docs/reference/change-control.md lists everything that one user can do alone.
 
 A list such as --approvers replaces the stored list. To detect a concurrent save, store the policy with -o json and pass that file to
 --if-policy. --if-revision cannot detect it, because a policy has no revision.`,

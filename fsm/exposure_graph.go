@@ -51,7 +51,8 @@ func (e *Environment) newExposureGraph(edits []*itemEdit, ignoresStops bool) *ex
 		flags: map[string]flagrule.Transitions{}, segments: map[string]flagrule.MatchChange{}}
 	var changed []string
 	for _, t := range edits {
-		if g.edits[t.node] = t; !ignoresStops || !t.leavesFlagStopped() {
+		g.edits[t.node] = t
+		if !ignoresStops || !t.leavesFlagStopped() {
 			changed = append(changed, t.node)
 		}
 	}

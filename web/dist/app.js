@@ -1,1 +1,1 @@
-import"./chunk-GZZG5S5O.js";
+import"./chunk-FLANUGDH.js";

@@ -54,7 +54,6 @@ func (r *Reader) originOf(event *model.Audit) Origin {
 		}
 		return o
 	case rollback != nil && (kind != model.ObjectChange || isRollback(event)):
-		// The approvals of such an event are those of the promotion. Only the users who requested its rollback agreed to this write.
 		o := r.requestOrigin(rollback)
 		o.Authors, o.Title, o.Reason = []string{ActorName(event.Actor)}, "rollback of: "+o.Title, rollback.Reason
 		o.Approvers = r.rollbackRequesters(rollback, o.Authors)
@@ -128,10 +127,11 @@ func (r *Reader) rollbackApprovers(applied *model.Audit, authors []string) (name
 	return withoutNames(names, authors)
 }
 
-// rollbackRequesters returns the other users who requested the rollback of a promotion.
+// rollbackRequesters returns the other approvers who requested the rollback of a promotion. Before state version 12, the approvals of its
+// event are those of the promotion, which do not cover the rollback.
 func (r *Reader) rollbackRequesters(rollback *model.Audit, authors []string) (names []string) {
 	for _, w := range r.requestOf(rollback).events {
-		if w.Verb == "promotion.rollback-requested" && w.Seq < rollback.Seq {
+		if w.Verb == "promotion.rollback-requested" && w.Seq < rollback.Seq && slices.Contains(splitApprovals(rollback), ActorName(w.Actor)) {
 			names = appendDistinct(names, ActorName(w.Actor))
 		}
 	}

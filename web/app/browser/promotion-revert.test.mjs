@@ -35,8 +35,12 @@ after(() => hoist?.stop());
 test("promotion revert: an operator ends a release, and an approver finds the review", async (t) => {
   const page = await open(t, operator, `review=${promotions.released}`);
   await button(page, "Revert").click();
+  await page
+    .getByRole("dialog")
+    .getByText(/emergency change/i)
+    .waitFor();
   await button(page.getByRole("dialog"), "Revert").click();
-  await page.getByText(/emergency change skipped approval/i).waitFor({ state: "attached" });
+  await page.getByText("The promotion to staging is reverted.").waitFor();
 
   const reviewer = await open(t, approver, "at=reviews");
   await reviewer
@@ -49,7 +53,10 @@ test("promotion revert: an operator ends a release, and an approver finds the re
 test("promotion revert: an operator must propose a revert that turns a flag on", async (t) => {
   const page = await open(t, operator, `review=${promotions.withdrawn}`);
   await button(page, "Revert").click();
+  await page
+    .getByRole("dialog")
+    .getByText(/can move users of withdrawn away from its off variant/)
+    .waitFor();
   await button(page.getByRole("dialog"), "Propose").click();
   await page.getByText("A revert cannot be edited.").waitFor();
-  await page.getByText(/can move users of withdrawn away from its off variant/).waitFor({ state: "attached" });
 });

@@ -5,7 +5,7 @@ import type { DiffRevertResponseJson } from "../api/hoist/v1/history_pb";
 import type { ManifestChangeJson } from "../api/hoist/v1/manifest_pb";
 import { navigate, screen } from "../address";
 import { same } from "../draft";
-import { revertNotes } from "../problems";
+import { describeWarning, revertNotes, warningsOf } from "../problems";
 import { counted } from "../format";
 import { formatInstant } from "../local-time";
 import { Icon } from "../parts/basics";
@@ -107,6 +107,7 @@ export async function confirmPromotionRevert(id: string, done: () => void): Prom
       change: item.before ? "modified" : "removed",
     };
   });
+  const policyWarning = warningsOf(preview.receipt).find((w) => w.code === "needs-approval" || w.code === "emergency");
   openDialog({
     title: "Revert this promotion?",
     effect: () => preview.receipt?.effect && <Effect effect={preview.receipt.effect} />,
@@ -117,6 +118,7 @@ export async function confirmPromotionRevert(id: string, done: () => void): Prom
     field: { label: "Reason" },
     more: () => (
       <div class="stack">
+        {policyWarning && <p class="note">{describeWarning(policyWarning)}</p>}
         {edited.length > 0 && (
           <label class="inline note harm">
             <input type="checkbox" required /> Overwrite the edits that were made after the promotion: {edited.map((e) => e.key).join(", ")}

@@ -1,1 +1,0 @@
-import{b as o,c as r}from"./chunk-DU4SEUHE.js";import"./chunk-ZBVFRQ6H.js";import"./chunk-DDW6T2WT.js";import"./chunk-PJXI4XBW.js";import"./chunk-OTC7OG2O.js";import"./chunk-OQKFUOJB.js";import"./chunk-HB35ZLV4.js";import"./chunk-UQVJ3SMB.js";import"./chunk-ASJDGHMF.js";import"./chunk-GZZG5S5O.js";export{r as Experiment,o as State};

@@ -1,1 +1,0 @@
-import{Hb as o}from"./chunk-ASJDGHMF.js";import"./chunk-GZZG5S5O.js";export{o as Flag};

@@ -1,1 +1,0 @@
-import{t as o}from"./chunk-ASJDGHMF.js";import"./chunk-GZZG5S5O.js";export{o as removeFlags};

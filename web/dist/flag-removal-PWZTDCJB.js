@@ -1,0 +1,1 @@
+import{t as o}from"./chunk-RSXD3LAN.js";import"./chunk-FLANUGDH.js";export{o as removeFlags};

@@ -1,1 +1,0 @@
-import{a as o,b as r,c as m}from"./chunk-QFJDZ3BH.js";import"./chunk-6YCEEIT5.js";import"./chunk-HB35ZLV4.js";import"./chunk-UQVJ3SMB.js";import"./chunk-ASJDGHMF.js";import"./chunk-GZZG5S5O.js";export{o as editActions,r as editAlternative,m as unblockActions};

@@ -26,8 +26,8 @@ func (s *State) auditSettings(event model.Audit, changes string) {
 	if s.version >= stateversion.AuditedSettings {
 		event.Reason = fieldchange.Join(changes, event.Reason)
 	} else if changes != "" {
-		kept := s.audit.unhashedChanges
-		s.audit.unhashedChanges = append(slices.Clip(kept[max(0, len(kept)-maxUnhashedChanges+1):]), unhashedChanges{s.audit.seq + 1, changes})
+		kept := s.audit.unhashedChanges[max(0, len(s.audit.unhashedChanges)-maxUnhashedChanges+1):]
+		s.audit.unhashedChanges = append(slices.Clip(kept), unhashedChanges{s.audit.seq + 1, changes})
 	}
 	s.audit.append(event)
 }

@@ -98,7 +98,8 @@ func parseEvidenceFile(t *testing.T, text string) (file evidenceFile) {
 // where returns the columns of the rows in production, or in no environment, that have the given action and target. Targets are prefixes.
 func (f evidenceFile) where(action, target string, columns ...string) (rows []string) {
 	for _, row := range f {
-		if row["action"] == action && strings.HasPrefix(row["target"], target) && slices.Contains([]string{"", "production"}, row["environment"]) {
+		isInScope := row["environment"] == "" || row["environment"] == "production"
+		if isInScope && row["action"] == action && strings.HasPrefix(row["target"], target) {
 			var cells []string
 			for _, name := range columns {
 				cells = append(cells, row[name])

@@ -14,11 +14,16 @@ import (
 
 // This file traces an automatic write back to the events with which users started it.
 
+const (
+	verbCompleteRollout = "rollout." + string(model.RolloutActionComplete)
+	verbStartGuard      = "guard.start"
+)
+
 // startVerbs are the verbs with which a user starts an object that then writes by itself.
 var startVerbs = map[model.ObjectKind][]string{
 	model.ObjectRollout:    {"rollout.start", "rollout.start.override", "rollout.retry", "rollout.retry.override"},
 	model.ObjectExperiment: {"experiment.start", "experiment.resume"},
-	model.ObjectGuard:      {"guard.start"},
+	model.ObjectGuard:      {verbStartGuard},
 }
 
 // causeOf returns what made an automatic write, and the events that started it. cause is empty for the write of a user or a request.
@@ -29,16 +34,10 @@ func (r *Reader) causeOf(event *model.Written) (cause string, starts []*model.Au
 	isAutomatic := e.Actor.Kind == model.ActorSystem && r.findInWrite(e, isApplication) == nil
 	switch {
 	case e.Actor.Kind == model.ActorTrigger:
-		return "trigger/" + e.Actor.Token, []*model.Audit{r.findLatest(&model.Audit{Tenant: e.Tenant, Seq: e.Seq}, "token/"+e.Actor.Token, "token.create")}
-	case isItem(e) && noun == string(model.ObjectRollout) && e.Before != e.After && actionOf(e) == string(model.RolloutActionComplete),
-		isItem(e) && isAutomatic && startVerbs[model.ObjectKind(noun)] != nil:
-		owner := r.findInWrite(e, func(other *model.Audit) bool {
-			return strings.HasPrefix(other.Target, noun+"/") && (noun == string(model.ObjectGuard) || r.flagOf(other) == r.flagOf(e))
-		})
-		if owner == nil {
-			return noun, nil
-		}
-		return owner.Target, []*model.Audit{r.findLatest(e, owner.Target, startVerbs[model.ObjectKind(noun)]...)}
+		inTenant := &model.Audit{Tenant: e.Tenant, Seq: e.Seq} // a token's events have no environment
+		return "trigger/" + e.Actor.Token, []*model.Audit{r.findLatest(inTenant, "token/"+e.Actor.Token, fsm.CreateToken{}.Verb())}
+	case isItem(e) && (isAutomatic && startVerbs[model.ObjectKind(noun)] != nil || e.Verb == verbCompleteRollout):
+		return r.writerOf(e, model.ObjectKind(noun))
 	case !isAutomatic || kind == model.ObjectChange:
 		return "", nil
 	case startVerbs[kind] != nil:
@@ -53,6 +52,20 @@ func (r *Reader) causeOf(event *model.Written) (cause string, starts []*model.Au
 	return "", nil
 }
 
+// writerOf returns the rollout, experiment or guard that made the write of an item's event, and the event that started it.
+func (r *Reader) writerOf(event *model.Audit, kind model.ObjectKind) (cause string, starts []*model.Audit) {
+	writer := r.findInWrite(event, func(other *model.Audit) bool {
+		if otherKind, _ := targetOf(other); otherKind != kind {
+			return false
+		}
+		return other.Verb == event.Verb && kind == model.ObjectGuard || r.flagOf(other) == r.flagOf(event) && IsRelease(other)
+	})
+	if writer == nil {
+		return string(kind), nil
+	}
+	return writer.Target, []*model.Audit{r.findLatest(event, writer.Target, startVerbs[kind]...)}
+}
+
 // automaticOrigin combines the origins of the events that started an automatic write. An event is nil if the log does not have it.
 func (r *Reader) automaticOrigin(event *model.Audit, starts []*model.Audit) (o Origin) {
 	if len(starts) == 0 {
@@ -63,13 +76,16 @@ func (r *Reader) automaticOrigin(event *model.Audit, starts []*model.Audit) (o O
 		if start != nil {
 			one = r.originOf(start)
 			one.Approvers = appendDistinct(one.Approvers, r.stepApprovers(start, event)...)
-			if kind, _ := targetOf(start); kind != model.ObjectGuard && start.Actor.Kind != model.ActorSystem { // their reasons are generated
+			if start.Verb != verbStartGuard && start.Actor.Kind != model.ActorSystem { // their reasons are generated
 				one.Reason = joinDistinct(commentOf(start), one.Reason)
 			}
 		}
 		o = Origin{
-			Authors: appendDistinct(o.Authors, one.Authors...), Approvers: appendDistinct(o.Approvers, one.Approvers...),
-			ChangeID: joinDistinct(o.ChangeID, one.ChangeID), Title: joinDistinct(o.Title, one.Title), Reason: joinDistinct(o.Reason, one.Reason),
+			Authors:   appendDistinct(o.Authors, one.Authors...),
+			Approvers: appendDistinct(o.Approvers, one.Approvers...),
+			ChangeID:  joinDistinct(o.ChangeID, one.ChangeID),
+			Title:     joinDistinct(o.Title, one.Title),
+			Reason:    joinDistinct(o.Reason, one.Reason),
 		}
 	}
 	return o

@@ -131,7 +131,8 @@ func (r *Reader) rollbackApprovers(applied *model.Audit, authors []string) (name
 // event are those of the promotion, which do not cover the rollback.
 func (r *Reader) rollbackRequesters(rollback *model.Audit, authors []string) (names []string) {
 	for _, w := range r.requestOf(rollback).events {
-		if w.Verb == "promotion.rollback-requested" && w.Seq < rollback.Seq && slices.Contains(splitApprovals(rollback), ActorName(w.Actor)) {
+		if w.Verb == "promotion.rollback-requested" && w.Seq < rollback.Seq &&
+			slices.Contains(splitApprovals(rollback), ActorName(w.Actor)) {
 			names = appendDistinct(names, ActorName(w.Actor))
 		}
 	}

@@ -35,7 +35,7 @@ const (
 	maxCachedBytes = 8 << 20
 	eventOverhead  = 512 // approximate size of an event without its attachments
 	readAhead      = 32
-	// maxWriteEvents limits the events of one write that are examined. Those of its request, rollouts and guards precede those of its items.
+	// maxWriteEvents limits the events of one write that are examined. Those of its request, rollouts and guards come first.
 	maxWriteEvents = 4096
 )
 

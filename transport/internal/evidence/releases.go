@@ -75,7 +75,8 @@ func (r *Reader) WithReleases(filter model.AuditFilter) (Selection, error) {
 	}
 	known := map[scopedTarget]bool{}
 	add := func(target scopedTarget) {
-		if !known[target] && filter.IncludesTenant(target.tenant) && (filter.Environment == "" || filter.Environment == target.environment) {
+		isInScope := filter.IncludesTenant(target.tenant) && (filter.Environment == "" || filter.Environment == target.environment)
+		if isInScope && !known[target] {
 			known[target] = true
 			related := filter
 			related.Tenant, related.Environment, related.Target = target.tenant, target.environment, target.target

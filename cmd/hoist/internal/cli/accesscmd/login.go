@@ -35,8 +35,9 @@ const (
 func Login(a *command.App) *cobra.Command {
 	var noBrowser bool
 	c := &cobra.Command{
-		Use: "login", Annotations: command.Subject("URL", "addr"),
-		Short: "Sign in with your organisation's single sign-on (SSO)",
+		Use:         "login",
+		Annotations: command.Subject("URL", "addr"),
+		Short:       "Sign in with your organisation's single sign-on (SSO)",
 		Long: `Sign in through a browser, as in the web UI. Later commands to the same address use your session, for 12 hours or until hoist logout.
 With --no-browser you open the printed URL yourself, which also works on another machine.`,
 		Example: "  hoist login\n  hoist login https://flags.example.com\n  hoist login --no-browser",

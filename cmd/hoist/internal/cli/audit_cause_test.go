@@ -1,0 +1,68 @@
+package cli
+
+import (
+	"encoding/json"
+	"net/http"
+	"strings"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/hoistflags/hoist/cmd/hoist/internal/failure"
+	"github.com/hoistflags/hoist/cmd/hoist/internal/hoisttest"
+)
+
+type exportedEvidence struct {
+	Authors, Changes []string
+	Cause, Flag      string
+}
+
+// evidenceOfBeta returns the evidence of the newest event with a verb that --flag beta selects.
+func evidenceOfBeta(t *testing.T, verb string) exportedEvidence {
+	t.Helper()
+	lines := strings.Split(strings.TrimSpace(mustRun(t, "audit", "export", "--flag", "beta", "--verb", verb)), "\n")
+	var event struct{ Evidence exportedEvidence }
+	require.NoError(t, json.Unmarshal([]byte(lines[len(lines)-1]), &event), verb)
+	return event.Evidence
+}
+
+func TestAuditExport_NamesWhoStartedAGuardedWrite(t *testing.T) {
+	startDevWithBetaAndGuardTemplates(t)
+	hoisttest.UseToken(t, hoisttest.CreateToken(t, "dana", "editor"))
+	mustFail(t, failure.ExitRolledBack, "reverted", "flag", "enable", "beta", "--guard", "1s", "--guard-template", "failing", "--wait")
+	revert := evidenceOfBeta(t, "guard.revert")
+	require.Regexp(t, `^guard/.`, revert.Cause)
+	require.Equal(t, exportedEvidence{[]string{"dana"}, []string{"enabled true → false"}, revert.Cause, "beta"}, revert)
+}
+
+func TestAuditExport_NamesWhoCreatedATrigger(t *testing.T) {
+	url := startDevServer(t)
+	mustRunLine(t, "flag create beta --enabled")
+	hoisttest.UseToken(t, hoisttest.CreateToken(t, "ada", "admin"))
+	trigger := mustRunLine(t, "token create --kind trigger --action kill --flag beta -e dev")
+	request, err := http.NewRequestWithContext(t.Context(), http.MethodPost, url+"/api/v1/trigger", strings.NewReader("{}"))
+	require.NoError(t, err)
+	request.Header.Set("Authorization", "Bearer "+strings.TrimSpace(trigger))
+	response, err := http.DefaultClient.Do(request)
+	require.NoError(t, err)
+	require.NoError(t, response.Body.Close())
+	kill := evidenceOfBeta(t, "flag.kill")
+	require.Regexp(t, `^trigger/.`, kill.Cause)
+	require.Equal(t, []string{"ada"}, kill.Authors)
+}
+
+func TestAuditList_FlagIncludesOnlyItsOwnReleases(t *testing.T) {
+	startDevServer(t)
+	for _, line := range []string{
+		"flag create beta --enabled --default off", "flag create other --enabled --default off", "metric put sales --event purchase",
+		"experiment create colour --flag beta --split off,on --metric sales", "experiment start colour",
+		"rollout start other --steps 10,100 --hold 1h --no-analysis",
+	} {
+		mustRunLine(t, line)
+	}
+	require.Equal(t, "beta", evidenceOfBeta(t, "experiment.start").Flag)
+	require.Contains(t, mustRunLine(t, "flag history beta"), "experiment.start colour: default: serves off →")
+	require.NotContains(t, mustRunLine(t, "audit list --flag beta"), "rollout")
+	require.Contains(t, mustRunLine(t, "audit list --flag other"), "rollout.start")
+	require.NotContains(t, mustRunLine(t, "audit list --flag other"), "experiment")
+}

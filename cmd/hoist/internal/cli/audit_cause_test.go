@@ -39,7 +39,7 @@ func TestAuditExport_NamesWhoCreatedATrigger(t *testing.T) {
 	url := startDevServer(t)
 	mustRunLine(t, "flag create beta --enabled")
 	hoisttest.UseToken(t, hoisttest.CreateToken(t, "ada", "admin"))
-	trigger := mustRunLine(t, "token create --kind trigger --action kill --flag beta -e dev")
+	trigger := mustRun(t, strings.Fields("token create --kind trigger --action kill --flag beta -e dev")...)
 	request, err := http.NewRequestWithContext(t.Context(), http.MethodPost, url+"/api/v1/trigger", strings.NewReader("{}"))
 	require.NoError(t, err)
 	request.Header.Set("Authorization", "Bearer "+strings.TrimSpace(trigger))

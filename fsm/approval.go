@@ -151,8 +151,22 @@ func (ct *changeTransition) authorizeContent(actor model.Actor) error {
 
 // approvalValid reports whether the approver still has permission to approve.
 func (ct *changeTransition) approvalValid(a ChangeApproval) bool {
-	return Can(ct.draft.state, a.By, changeVerb(ChangeActionApprove), ct.command.target()) == nil &&
-		ct.draft.state.Eligible(a.By, ct.draft.policies().governance().Approvers)
+	return ct.mayStillApprove(a) && ct.draft.state.Eligible(a.By, ct.draft.policies().governance().Approvers)
+}
+
+func (ct *changeTransition) mayStillApprove(a ChangeApproval) bool {
+	return Can(ct.draft.state, a.By, changeVerb(ChangeActionApprove), ct.command.target()) == nil
+}
+
+// dropRevokedApprovals removes the approvals of users who have lost the permission, so that the write does not name them as its approvers.
+// The events of the request keep those approvals.
+func (ct *changeTransition) dropRevokedApprovals() {
+	if ct.draft.state.version >= stateversion.RevokedApprovals {
+		ct.change.Approvals = slices.DeleteFunc(
+			slices.Clone(ct.change.Approvals),
+			func(a ChangeApproval) bool { return !ct.mayStillApprove(a) },
+		)
+	}
 }
 
 // collectRollbackApproval records a rollback request and reports whether the rollback may run now. An operator may roll back alone,

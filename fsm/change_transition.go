@@ -439,6 +439,7 @@ func (ct *changeTransition) apply() error {
 	}
 	ct.change.Notice = ct.planVerdict().Notice
 	ct.reason = cmp.Or(ct.reason, ct.change.Notice)
+	ct.dropRevokedApprovals()
 	ct.tagAuditEvents()
 	ct.recordOrigin()
 	var err error

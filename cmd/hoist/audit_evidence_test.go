@@ -132,6 +132,7 @@ func TestAuditExport_AnswersAnAuditorFromTheArchive_Long(t *testing.T) {
 		}
 		tokens["limited"] = q.run("admin", "token", "create", "--role", "viewer", "--owner", "lim", "-e", "production")
 		q.work()
+		q.run("admin", "cluster", "snapshot") // the restart then replays no entry, so only the archive is left
 	})
 	q := start(t)
 	file := parseEvidenceFile(t, q.run("vera", "audit", "export", "-o", "csv"))
@@ -143,7 +144,7 @@ func TestAuditExport_AnswersAnAuditorFromTheArchive_Long(t *testing.T) {
 		},
 		"Was protection ever off?": {
 			file.where("environment.policy", "", "author", "changes", "reason"),
-			[]string{"admin | not recorded | migration", "admin | not recorded | ",
+			[]string{"admin | not recorded | migration", "admin | not recorded | ", // from before cluster version 12
 				"admin | protected: true → false | incident 7", "admin | protected: false → true | "},
 		},
 		"What was changed without approval?": {

@@ -191,8 +191,9 @@ const (
 
 // State version 12.
 const (
-	AuditedSettings = 12 // the audit event of a policy, a token or another setting lists the changed fields in its reason
-	ArchivedTitles  = 12 // the audit event that opens a request, or changes its title, is archived with the request
+	AuditedSettings  = 12 // the audit event of a policy, a token or another setting lists the changed fields in its reason
+	ArchivedTitles   = 12 // the audit event that opens a request, or changes its title, is archived with the request
+	RevokedApprovals = 12 // an applied request loses the approvals of users who may no longer approve
 
 	PageErrors   = 12 // the built-in outcome metric "hoist:page-errors"
 	EventOrigins = 12 // an outcome metric can count only the events of servers

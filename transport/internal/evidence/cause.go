@@ -1,6 +1,7 @@
 package evidence
 
 import (
+	"cmp"
 	"slices"
 	"strconv"
 	"strings"
@@ -16,8 +17,12 @@ import (
 
 const (
 	verbCompleteRollout = "rollout." + string(model.RolloutActionComplete)
+	verbApproveStep     = "rollout." + string(model.RolloutActionApprove)
 	verbStartGuard      = "guard.start"
 )
+
+// plannedActions are the verbs with which a user lets a rollout continue as its plan says. Leaving the plan has the suffix .override.
+var plannedActions = []string{verbApproveStep, "rollout." + string(model.RolloutActionPromote)}
 
 // startVerbs are the verbs with which a user starts an object that then writes by itself.
 var startVerbs = map[model.ObjectKind][]string{
@@ -38,10 +43,10 @@ func (r *Reader) causeOf(event *model.Written) (cause string, starts []*model.Au
 		return "trigger/" + e.Actor.Token, []*model.Audit{r.findLatest(inTenant, "token/"+e.Actor.Token, fsm.CreateToken{}.Verb())}
 	case isItem(e) && (isAutomatic && startVerbs[model.ObjectKind(noun)] != nil || e.Verb == verbCompleteRollout):
 		return r.writerOf(e, model.ObjectKind(noun))
+	case startVerbs[kind] != nil && (isAutomatic || slices.Contains(plannedActions, e.Verb)):
+		return e.Target, r.startsOf(e, e)
 	case !isAutomatic || kind == model.ObjectChange:
 		return "", nil
-	case startVerbs[kind] != nil:
-		return e.Target, []*model.Audit{r.findLatest(e, e.Target, startVerbs[kind]...)}
 	case noun == model.OwnerSchedule:
 		return r.scheduleOf(event)
 	case actionOf(e) == "expire":
@@ -63,19 +68,41 @@ func (r *Reader) writerOf(event *model.Audit, kind model.ObjectKind) (cause stri
 	if writer == nil {
 		return string(kind), nil
 	}
-	return writer.Target, []*model.Audit{r.findLatest(event, writer.Target, startVerbs[kind]...)}
+	return writer.Target, r.startsOf(writer, event)
+}
+
+// startsOf returns the latest start of the rollout, experiment or guard of an event. For a rollout, it adds the later events up to last
+// that needed an approval, gave one, or overrode the plan, because the result is also their work.
+func (r *Reader) startsOf(event, last *model.Audit) (starts []*model.Audit) {
+	kind, _ := targetOf(event)
+	start := r.findLatest(last, event.Target, startVerbs[kind]...)
+	if kind != model.ObjectRollout || start == nil {
+		return []*model.Audit{start}
+	}
+	for w := range r.find(eventsOf(event, event.Target), last.Seq+1) {
+		if w.Seq <= start.Seq {
+			break
+		}
+		if w.Approvals != "" || w.Verb == verbApproveStep || strings.HasSuffix(w.Verb, ".override") {
+			starts = append(starts, new(w.Audit))
+		}
+	}
+	starts = append(starts, start)
+	slices.Reverse(starts)
+	return starts
 }
 
 // automaticOrigin combines the origins of the events that started an automatic write. An event is nil if the log does not have it.
-func (r *Reader) automaticOrigin(event *model.Audit, starts []*model.Audit) (o Origin) {
+func (r *Reader) automaticOrigin(starts []*model.Audit) (o Origin) {
 	if len(starts) == 0 {
 		starts = []*model.Audit{nil}
 	}
 	for _, start := range starts {
 		one := Origin{Authors: []string{NotRecorded}, Approvers: []string{NotRecorded}}
-		if start != nil {
+		if start != nil && start.Verb == verbApproveStep {
+			one = Origin{Approvers: []string{ActorName(start.Actor)}}
+		} else if start != nil {
 			one = r.originOf(start)
-			one.Approvers = appendDistinct(one.Approvers, r.stepApprovers(start, event)...)
 			if start.Verb != verbStartGuard && start.Actor.Kind != model.ActorSystem { // their reasons are generated
 				one.Reason = joinDistinct(commentOf(start), one.Reason)
 			}
@@ -83,29 +110,12 @@ func (r *Reader) automaticOrigin(event *model.Audit, starts []*model.Audit) (o O
 		o = Origin{
 			Authors:   appendDistinct(o.Authors, one.Authors...),
 			Approvers: appendDistinct(o.Approvers, one.Approvers...),
-			ChangeID:  joinDistinct(o.ChangeID, one.ChangeID),
+			ChangeID:  cmp.Or(o.ChangeID, one.ChangeID),
 			Title:     joinDistinct(o.Title, one.Title),
 			Reason:    joinDistinct(o.Reason, one.Reason),
 		}
 	}
 	return o
-}
-
-// stepApprovers returns the users who approved a step of a rollout between its start and an event.
-func (r *Reader) stepApprovers(start, event *model.Audit) (names []string) {
-	if kind, _ := targetOf(start); kind != model.ObjectRollout {
-		return nil
-	}
-	filter := eventsOf(start, start.Target)
-	filter.Verb = "rollout." + string(model.RolloutActionApprove)
-	for w := range r.find(filter, event.Seq) {
-		if w.Seq < start.Seq {
-			break
-		}
-		names = appendDistinct(names, ActorName(w.Actor))
-	}
-	slices.Reverse(names)
-	return names
 }
 
 // scheduleOf returns the schedule that an event has advanced, and the event that created it.

@@ -94,6 +94,9 @@ func (r *Reader) overrideChanges(event *model.Written) []string {
 	if was, is := model.Killed(change.Before), model.Killed(change.After); was != is {
 		return []string{fmt.Sprintf("killed %t → %t", was, is)}
 	}
+	if change.Flag == "" && event.Verb == (fsm.PutSchedule{}).Verb() { // its runs have this cause, and their own changes
+		return []string{"adds " + model.OwnerSchedule + "/" + model.ScheduleID(event.Index, 1)}
+	}
 	if change.Flag == "" {
 		return nil
 	}

@@ -27,16 +27,17 @@ type Evidence struct {
 	Review  string // state of the review, for an emergency change
 }
 
-// Of returns the evidence of an event. Its Record and Overrides may be missing.
+// Of returns the evidence of an event.
 func (r *Reader) Of(event *model.Audit) (Evidence, error) {
-	full := r.eventAt(event.Seq)
-	if full == nil {
-		full = &model.Written{Audit: *event}
+	full := &model.Written{Audit: *event}
+	if archived := r.eventAt(event.Seq); archived != nil {
+		full.Record, full.Overrides = archived.Record, archived.Overrides
 	}
+	full.Reason, event = r.state.ReasonWithChanges(event), &full.Audit
 	e := Evidence{Origin: r.originOf(event), Flag: r.flagOf(event), Changes: r.changesOf(full), Review: r.reviewOf(event)}
 	if cause, starts := r.causeOf(full); cause != "" {
 		e.Cause = cause
-		e.Origin = r.automaticOrigin(event, starts)
+		e.Origin = r.automaticOrigin(starts)
 	}
 	e.Reason = joinDistinct(commentOf(event), e.Reason)
 	return e, r.err

@@ -20,6 +20,11 @@ type Origin struct {
 	Reason    string
 }
 
+const (
+	verbRequestRollback = "promotion.rollback-requested"
+	rollbackTitle       = "rollback of the "
+)
+
 // request is what the events of a change request, a promotion or a review record.
 type request struct {
 	id     string
@@ -55,12 +60,15 @@ func (r *Reader) originOf(event *model.Audit) Origin {
 		return o
 	case rollback != nil && (kind != model.ObjectChange || isRollback(event)):
 		o := r.requestOrigin(rollback)
-		o.Authors, o.Title, o.Reason = []string{ActorName(event.Actor)}, "rollback of: "+o.Title, rollback.Reason
+		o.Authors, o.Title, o.Reason = []string{ActorName(event.Actor)}, rollbackTitle+o.Title, rollback.Reason
 		o.Approvers = r.rollbackRequesters(rollback, o.Authors)
 		return o
 	case kind == model.ObjectChange:
 		o := r.requestOrigin(event)
 		o.Reason = "" // the event has its own
+		if event.Verb == verbRequestRollback {
+			o.Authors, o.Title = []string{ActorName(event.Actor)}, rollbackTitle+o.Title
+		}
 		return o
 	}
 	return Origin{Authors: []string{ActorName(event.Actor)}, Approvers: splitApprovals(event)}
@@ -131,7 +139,7 @@ func (r *Reader) rollbackApprovers(applied *model.Audit, authors []string) (name
 // event are those of the promotion, which do not cover the rollback.
 func (r *Reader) rollbackRequesters(rollback *model.Audit, authors []string) (names []string) {
 	for _, w := range r.requestOf(rollback).events {
-		if w.Verb == "promotion.rollback-requested" && w.Seq < rollback.Seq &&
+		if w.Verb == verbRequestRollback && w.Seq < rollback.Seq &&
 			slices.Contains(splitApprovals(rollback), ActorName(w.Actor)) {
 			names = appendDistinct(names, ActorName(w.Actor))
 		}

@@ -1,6 +1,7 @@
 package cli
 
 import (
+	"cmp"
 	"encoding/json"
 	"net/http"
 	"strings"
@@ -13,8 +14,8 @@ import (
 )
 
 type exportedEvidence struct {
-	Authors, Changes []string
-	Cause, Flag      string
+	Authors, Approvers, Changes []string
+	Cause, Flag                 string
 }
 
 // evidenceOfBeta returns the evidence of the newest event with a verb that --flag beta selects.
@@ -32,7 +33,7 @@ func TestAuditExport_NamesWhoStartedAGuardedWrite(t *testing.T) {
 	mustFail(t, failure.ExitRolledBack, "reverted", "flag", "enable", "beta", "--guard", "1s", "--guard-template", "failing", "--wait")
 	revert := evidenceOfBeta(t, "guard.revert")
 	require.Regexp(t, `^guard/.`, revert.Cause)
-	require.Equal(t, exportedEvidence{[]string{"dana"}, []string{"enabled true → false"}, revert.Cause, "beta"}, revert)
+	require.Equal(t, exportedEvidence{[]string{"dana"}, nil, []string{"enabled true → false"}, revert.Cause, "beta"}, revert)
 }
 
 func TestAuditExport_NamesWhoCreatedATrigger(t *testing.T) {
@@ -65,4 +66,35 @@ func TestAuditList_FlagIncludesOnlyItsOwnReleases(t *testing.T) {
 	require.NotContains(t, mustRunLine(t, "audit list --flag beta"), "rollout")
 	require.Contains(t, mustRunLine(t, "audit list --flag other"), "rollout.start")
 	require.NotContains(t, mustRunLine(t, "audit list --flag other"), "experiment")
+}
+
+func TestAuditExport_ReleaseNamesEveryoneWhoPermittedIt(t *testing.T) {
+	startDevServer(t)
+	admin, tokens := hoisttest.Getenv(t, "HOIST_TOKEN"), map[string]string{}
+	for user, role := range map[string]string{"ed": "editor", "olga": "operator", "amy": "approver", "art": "approver", "tom": "approver"} {
+		tokens[user] = hoisttest.CreateToken(t, user, role)
+	}
+	as := func(user, line string) string {
+		hoisttest.UseToken(t, cmp.Or(tokens[user], admin))
+		return mustRun(t, strings.Fields(line)...)
+	}
+	newest := func(noun string) string { return " " + strings.Fields(as("ed", noun+" list -o name"))[0] }
+	as("admin", "flag create beta --enabled --default off")
+	as("admin", "env policy --protected --approvals 1 --rollouts approval")
+	plan := hoisttest.WriteBetaPlanFile(t, "analysis: none\nsteps: [{setWeight: 10}, {hold: {}}, {setWeight: 50}, {hold: 1h}]\n")
+	as("ed", "rollout start --change Start -f "+plan)
+	as("tom", "change approve"+newest("change"))
+	as("admin", "member offboard tom --reason left")
+	as("amy", "change approve"+newest("change"))
+	as("ed", "change apply"+newest("change"))
+	hoisttest.WaitFor(t, "the hold", func() bool { return strings.Contains(as("ed", "rollout list"), "paused") })
+	as("olga", "rollout promote"+newest("rollout"))
+	planned := evidenceOfBeta(t, "rollout.promote")
+	require.Equal(t, [][]string{{"ed"}, {"amy"}}, [][]string{planned.Authors, planned.Approvers}, "the approved plan has this step")
+
+	as("olga", "rollout promote --full --reason fine --change Finish"+newest("rollout"))
+	as("art", "change approve"+newest("change"))
+	as("olga", "change apply"+newest("change"))
+	release := evidenceOfBeta(t, "rollout.land")
+	require.Equal(t, [][]string{{"ed", "olga"}, {"amy", "art"}}, [][]string{release.Authors, release.Approvers})
 }

@@ -89,7 +89,15 @@ var soloCases = map[string][]soloCase{
 		{setup: storeTemplate, approved: "flag set beta --default on --guard 1h --change Release", action: "guard cancel GUARD"},
 		{setup: storeTemplate, approved: "flag set beta --default on --guard 1h --change Open", action: "change apply CHANGE --guard off"},
 	},
-	"Replace an outcome metric that no open request or template uses": {{action: "metric put sales --event visit"}},
+	"Edit or postpone another user's request; an edit clears its approvals": {
+		{approved: "flag set beta --default on --change Open", action: "flag set beta --name Beta --edit-change CHANGE"},
+		{approved: "flag set beta --default on --change Open", action: "change schedule CHANGE --at 2099-01-01T00:00Z"},
+	},
+	"Replace or delete an outcome metric that is not in use; archive an experiment that has ended": {
+		{action: "metric put sales --event visit"},
+		{action: "metric delete sales"},
+		{setup: createExperiment + "; experiment start x; experiment ship x on", action: "experiment archive x"},
+	},
 	"Reject another user's request": {
 		{setup: "env policy --approvals 1; flag set beta --default on --change Open", action: "change reject CHANGE --comment why"},
 	},
@@ -138,9 +146,10 @@ var soloCases = map[string][]soloCase{
 		setup:  "env policy --approvals 1; flag set beta --default on --change Open",
 		action: "approve-as dan CHANGE; approve-as eve CHANGE; change apply CHANGE",
 	}},
-	"Change the policy or the error budget": {
+	"Change settings, such as the policy, the error budget or the order of environments": {
 		{action: "env policy --protected=false --team-approval=false; flag set beta --default on"},
 		{action: "env budget -f BUDGET"},
+		{action: "env order staging dev production"},
 	},
 	"Create approvers' tokens and approve with them; revoke tokens": {
 		{action: "flag set beta --default on --change Mine; change approve CHANGE --token NEW_APPROVER_1; " +

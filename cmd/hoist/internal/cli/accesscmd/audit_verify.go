@@ -167,13 +167,16 @@ func isDir(path string) bool {
 	return err == nil && info.IsDir()
 }
 
+// exportAgain does not name the verified file, which is evidence and must not be overwritten.
+const exportAgain = "hoist audit export --tenant '*' > NEW_FILE.jsonl"
+
 // verifyExport checks the hash chain of an export. after is the last sequence number of the preceding export, or 0 if the file starts at
 // the first event.
 func verifyExport(path string, after uint64) (auditVerification, error) {
 	report := auditVerification{model.AuditReport{Last: after}, path}
 	f, err := os.Open(path)
 	if err != nil {
-		return report, failure.New("hoist audit export > "+path, "%v", err)
+		return report, failure.New(exportAgain, "%v", err)
 	}
 	defer f.Close() //nolint:errcheck // read only
 	lines := json.NewDecoder(bufio.NewReader(f))
@@ -182,7 +185,7 @@ func verifyExport(path string, after uint64) (auditVerification, error) {
 		if err := lines.Decode(&event); errors.Is(err, io.EOF) {
 			break
 		} else if err != nil {
-			return report, failure.New("hoist audit export > "+path, "%s: after event %d: %v", path, report.Last, err)
+			return report, failure.New(exportAgain, "%s: after event %d: expected the JSON Lines of an export: %v", path, report.Last, err)
 		}
 		reason := ""
 		switch {
@@ -205,7 +208,7 @@ func verifyExport(path string, after uint64) (auditVerification, error) {
 		report.Rows, report.Last, report.Hash = report.Rows+1, event.Seq, event.Hash
 	}
 	if report.Rows == 0 {
-		return report, failure.New("hoist audit export --tenant '*' > "+path, "%s contains no audit events", path)
+		return report, failure.New(exportAgain, "%s contains no audit events", path)
 	}
 	return report, nil
 }

@@ -36,14 +36,15 @@ func (r *Reader) causeOf(event *model.Written) (cause string, starts []*model.Au
 	e := &event.Audit
 	kind, _ := targetOf(e)
 	noun, _, _ := strings.Cut(e.Verb, ".")
-	isAutomatic := e.Actor.Kind == model.ActorSystem && r.findInWrite(e, isApplication) == nil
+	isDirect := r.findInWrite(e, isApplication) == nil
+	isAutomatic := isDirect && e.Actor.Kind == model.ActorSystem
 	switch {
 	case e.Actor.Kind == model.ActorTrigger:
 		inTenant := &model.Audit{Tenant: e.Tenant, Seq: e.Seq} // a token's events have no environment
 		return "trigger/" + e.Actor.Token, []*model.Audit{r.findLatest(inTenant, "token/"+e.Actor.Token, fsm.CreateToken{}.Verb())}
 	case isItem(e) && (isAutomatic && startVerbs[model.ObjectKind(noun)] != nil || e.Verb == verbCompleteRollout):
 		return r.writerOf(e, model.ObjectKind(noun))
-	case startVerbs[kind] != nil && (isAutomatic || slices.Contains(plannedActions, e.Verb)):
+	case startVerbs[kind] != nil && (isAutomatic || isDirect && slices.Contains(plannedActions, e.Verb)):
 		return e.Target, r.startsOf(e, e)
 	case !isAutomatic || kind == model.ObjectChange:
 		return "", nil

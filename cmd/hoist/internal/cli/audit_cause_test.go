@@ -81,7 +81,7 @@ func TestAuditExport_ReleaseNamesEveryoneWhoPermittedIt(t *testing.T) {
 	newest := func(noun string) string { return " " + strings.Fields(as("ed", noun+" list -o name"))[0] }
 	as("admin", "flag create beta --enabled --default off")
 	as("admin", "env policy --protected --approvals 1 --rollouts approval")
-	plan := hoisttest.WriteBetaPlanFile(t, "analysis: none\nsteps: [{setWeight: 10}, {hold: {}}, {setWeight: 50}, {hold: 1h}]\n")
+	plan := hoisttest.WriteBetaPlanFile(t, "analysis: none\nsteps: [{setWeight: 10}, {hold: {}}, {hold: {}}, {hold: 1h}]\n")
 	as("ed", "rollout start --change Start -f "+plan)
 	as("tom", "change approve"+newest("change"))
 	as("admin", "member offboard tom --reason left")
@@ -91,6 +91,12 @@ func TestAuditExport_ReleaseNamesEveryoneWhoPermittedIt(t *testing.T) {
 	as("olga", "rollout promote"+newest("rollout"))
 	planned := evidenceOfBeta(t, "rollout.promote")
 	require.Equal(t, [][]string{{"ed"}, {"amy"}}, [][]string{planned.Authors, planned.Approvers}, "the approved plan has this step")
+
+	as("olga", "rollout promote --change Next"+newest("rollout"))
+	as("art", "change approve"+newest("change"))
+	as("olga", "change apply"+newest("change"))
+	requested := evidenceOfBeta(t, "rollout.promote")
+	require.Equal(t, [][]string{{"olga"}, {"art"}}, [][]string{requested.Authors, requested.Approvers}, "it has a request of its own")
 
 	as("olga", "rollout promote --full --reason fine --change Finish"+newest("rollout"))
 	as("art", "change approve"+newest("change"))

@@ -46,6 +46,7 @@ func TestAudit_ListExportAndVerify(t *testing.T) {
 	require.NoError(t, os.WriteFile(path, []byte(strings.Join(append(append([]string{}, lines[:2]...), lines[3:]...), "")), 0o600))
 	got := mustFail(t, failure.ExitFailed, "damaged or incomplete", "audit", "verify", "--file", path)
 	require.Contains(t, got.Stdout, "event 4 in "+path)
+	require.NotContains(t, got.Stderr, "> "+path, "the advice must not overwrite the evidence")
 	require.NoError(t, os.WriteFile(path, []byte(strings.Replace(exported, "launch day", "launch dog", 1)), 0o600))
 	mustFail(t, failure.ExitFailed, "damaged or incomplete", "audit", "verify", "--file", path)
 

@@ -55,7 +55,7 @@ of an earlier export. The rollout log has its own hash chain and is checked too.
 				case dir != "":
 					hint = "in a cluster, stop this server and delete the folder of the files above; it then fetches all events from the other servers"
 				case file != "":
-					hint = "export the events of every tenant: hoist audit export --tenant '*' > " + file +
+					hint = "export the events of every tenant: " + exportAgain +
 						"; if events have expired, pass the last expired one to --after"
 				}
 				return failure.New(hint, "the audit log is damaged or incomplete: %s, the first at event %d",

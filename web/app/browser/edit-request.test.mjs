@@ -108,6 +108,17 @@ test("edit: changes the title of a request, also without another edit", async (t
   }
 });
 
+test("edit: offers to keep a title that would be replaced", async (t) => {
+  await approveAndApply(await propose("FlagService/Put", { flag: flag("agreed") }));
+  const changeTitle = "CAT-77: pilot of agreed with legal";
+  const { receipt } = await hoist.call("FlagService/Put", { flag: flag("agreed", rulesForPlans("pro")), write: { changeTitle } }, ann);
+  const page = await openReview(t, receipt.changeId);
+  await button(page, "Edit").click();
+  await button(page, "Keep the title").click();
+  await button(page, "Keep the title").waitFor({ state: "detached" });
+  assert.equal(await page.getByLabel("Title of the request").inputValue(), changeTitle);
+});
+
 test("Request changes: empties the comment, so that an approval does not repeat it", async (t) => {
   const page = await openReview(t, await propose("FlagService/Put", { flag: flag("objected", rulesForPlans("pro")) }), bob);
   await typeInto(page.getByLabel("Add a comment"), "Add team");

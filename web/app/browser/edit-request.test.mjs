@@ -116,7 +116,9 @@ test("edit: offers to keep a title that would be replaced", async (t) => {
   await button(page, "Edit").click();
   await button(page, "Keep the title").click();
   await button(page, "Keep the title").waitFor({ state: "detached" });
-  assert.equal(await page.getByLabel("Title of the request").inputValue(), changeTitle);
+  await submitRequestUpdate(page, receipt.changeId);
+  await page.getByRole("heading", { level: 1, name: changeTitle }).waitFor();
+  await approveAndApply(receipt.changeId);
 });
 
 test("Request changes: empties the comment, so that an approval does not repeat it", async (t) => {

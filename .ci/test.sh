@@ -31,7 +31,7 @@ step() {
 	echo "skip a part of $1"
 	echo "$1 has the niceness $(nice)"
 	[ "${KILLED-}" != "$1" ] || kill -KILL 0
-	[ "${INTERRUPTED-}" != "$1" ] || kill -TERM $$
+	[ "${INTERRUPTED-}" != "$1" ] || { kill -TERM $$ && read -rt 60 <>bin/pipe; } # it must not pass before the run has stopped it
 	[ "${FAILING-}" != "$1" ]
 }
 free_disk_space() { :; }

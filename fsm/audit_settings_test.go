@@ -71,3 +71,20 @@ func TestAuditSettings_OlderVersionHashesOnlyTheComment(t *testing.T) {
 	require.Empty(t, n.newestAuditEvent().Reason)
 	require.Equal(t, "editorsMayKill: false → true", n.store.State().ReasonWithChanges(n.newestAuditEvent()), "for its notification")
 }
+
+func TestAuditSettings_ReplacedFreezeHasItsEarlierEnd(t *testing.T) {
+	n := nodeOfVersion(t, fsm.StateVersion)
+	n.mustApply(fsm.Freeze{Scope: dev, Reason: "release", For: model.Duration(3_600_000)})
+	n.mustApply(fsm.Freeze{Scope: dev, Reason: "incident"})
+	require.Regexp(t, `^until: "\d{4}-[^"]+" → none \(incident\)$`, n.newestAuditEvent().Reason)
+}
+
+func TestAuditSettings_HideTheValuesThatARouteMatches(t *testing.T) {
+	n := nodeOfVersion(t, fsm.StateVersion)
+	n.mustApply(fsm.PutRoute{Scope: dev, Plan: &model.RoutePlan{
+		Key: "shop", Flag: "a", User: "X-User", Targets: []model.RouteTarget{{Variant: "on", Target: "v2"}, {Variant: "off", Target: "v1"}},
+		Matches: []model.RouteMatch{{On: "X-Canary", Value: "s3cret", Variant: "on"}},
+	}})
+	require.Contains(t, n.newestAuditEvent().Reason, "matches: changed")
+	require.NotContains(t, n.newestAuditEvent().Reason, "s3cret")
+}

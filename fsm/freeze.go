@@ -159,6 +159,7 @@ func (d freezeDraft) resolveTenant(c Command, of model.FreezeOf, tenant string) 
 func (ft freezeTable) put(e *Environment, f *model.Frozen, p *Proposal, verb string) bool {
 	at := slices.IndexFunc(e.freezes, func(old *model.Frozen) bool { return ft.replaces(f, old) })
 	list := slices.Clone(e.freezes)
+	var replaced model.Frozen // without its flag, so that the audit event always names that
 	if at < 0 {
 		ft.rolloutTable().notifyFrozen(e, f)
 	} else {
@@ -167,7 +168,7 @@ func (ft freezeTable) put(e *Environment, f *model.Frozen, p *Proposal, verb str
 		if next == *old {
 			return false
 		}
-		f = &next
+		f, replaced.Until = &next, old.Until
 		ft.domainSum.remove(freezeLeaf(e, old))
 		list = slices.Delete(list, at, at+1)
 	}
@@ -176,7 +177,7 @@ func (ft freezeTable) put(e *Environment, f *model.Frozen, p *Proposal, verb str
 	e.freezes = list
 	ft.trackExpiry(f)
 	ft.domainSum.add(freezeLeaf(e, f))
-	ft.auditEnvironment(e, p, verb, freezeChanges(nil, f), f.Reason)
+	ft.auditEnvironment(e, p, verb, freezeChanges(&replaced, f), f.Reason)
 	return true
 }
 

@@ -286,7 +286,7 @@ func (d routeDraft) audit(c Command, key string, next *model.Route) {
 	if next != nil {
 		after, row.After = &next.RoutePlan, digestOf(mustEncode(next.RoutePlan)).Hex()
 	}
-	d.state.auditSettings(row, describeChanges(before, after, allFields))
+	d.state.auditSettings(row, describeChanges(before, after, allFields, "matches")) // a header can hold a secret
 }
 
 func routeLeaf(e *Environment, r *model.Route) hashSum {

@@ -69,7 +69,9 @@ func (s auditService) Export(ctx context.Context, r *hoistv1.ExportAuditRequest)
 			return nil, rest.Malformed("page_token", "must be the next_page_token of the previous response")
 		}
 	}
-	state, query, err := s.query(ctx, r.GetRead(), r.GetFilter(), true)
+	// A server that lags would end the file early, and nothing in the file would show that.
+	read := &hoistv1.ReadOptions{Consistency: hoistv1.Consistency_CONSISTENCY_LINEARIZABLE}
+	state, query, err := s.query(ctx, read, r.GetFilter(), true)
 	if err != nil {
 		return nil, err
 	}

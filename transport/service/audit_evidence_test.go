@@ -91,3 +91,13 @@ func TestAuditExport_WritesEachEventOnceOrReportsWhatIsMissing(t *testing.T) {
 	_, failure = exportParts(t, web.URL)
 	require.Contains(t, failure.Body, "audit event 200 is missing on this server")
 }
+
+func TestAuditExport_NeedsAQuorum(t *testing.T) {
+	n := apitest.NewNodeAtNewestVersion(t)
+	n.PutFlagJSON(t, apitest.CheckoutFlagJSON)
+	n.NoLeader = true
+	web, _ := apitest.StartServer(t, n)
+	_, failure := exportParts(t, web.URL)
+	require.Equal(t, http.StatusServiceUnavailable, failure.Status, "the server may lack the newest events")
+	require.Contains(t, apitest.Post(t, web.URL+"/hoist.v1.AuditService/List", `{"evidence":true}`).Body, "flag/checkout")
+}

@@ -24,7 +24,7 @@ const (
 // plannedActions are the verbs with which a user lets a rollout continue as its plan says. Leaving the plan has the suffix .override.
 var plannedActions = []string{verbApproveStep, "rollout." + string(model.RolloutActionPromote)}
 
-// startVerbs are the verbs with which a user starts an object that then writes by itself.
+// startVerbs are the verbs with which a user starts an object that then makes automatic writes.
 var startVerbs = map[model.ObjectKind][]string{
 	model.ObjectRollout:    {"rollout.start", "rollout.start.override", "rollout.retry", "rollout.retry.override"},
 	model.ObjectExperiment: {"experiment.start", "experiment.resume"},

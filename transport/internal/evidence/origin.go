@@ -70,8 +70,10 @@ func (r *Reader) originOf(event *model.Audit) Origin {
 			o.Authors, o.Title = []string{ActorName(event.Actor)}, rollbackTitle+o.Title
 		}
 		return o
+	case event.Approvals != "": // the event of its request has expired, and the actor may only have applied that request
+		return Origin{Authors: []string{NotRecorded}, Approvers: splitApprovals(event)}
 	}
-	return Origin{Authors: []string{ActorName(event.Actor)}, Approvers: splitApprovals(event)}
+	return Origin{Authors: []string{ActorName(event.Actor)}}
 }
 
 func isApplication(event *model.Audit) bool {

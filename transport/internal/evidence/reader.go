@@ -114,7 +114,7 @@ func (r *Reader) findInWrite(event *model.Audit, accept func(*model.Audit) bool)
 // find yields the matching events that precede the event before, newest first. A before of 0 starts at the newest event.
 func (r *Reader) find(filter model.AuditFilter, before uint64) iter.Seq[*model.Written] {
 	maxPage := 256
-	if kind, _ := targetOf(&model.Audit{Target: filter.Target}); kind == model.ObjectSegment && !filter.Bare {
+	if kind, _ := targetOf(&model.Audit{Target: filter.Target}); kind == model.ObjectSegment {
 		maxPage = 1 // one version can be many megabytes
 	}
 	return func(yield func(*model.Written) bool) {

@@ -625,8 +625,7 @@ type ExportAuditRequest struct {
 	// Exports only events with a greater sequence number.
 	After uint64 `protobuf:"varint,2,opt,name=after,proto3" json:"after,omitempty"`
 	// The previous response's next_page_token.
-	PageToken     string       `protobuf:"bytes,3,opt,name=page_token,json=pageToken,proto3" json:"page_token,omitempty"`
-	Read          *ReadOptions `protobuf:"bytes,15,opt,name=read,proto3" json:"read,omitempty"`
+	PageToken     string `protobuf:"bytes,3,opt,name=page_token,json=pageToken,proto3" json:"page_token,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -680,13 +679,6 @@ func (x *ExportAuditRequest) GetPageToken() string {
 		return x.PageToken
 	}
 	return ""
-}
-
-func (x *ExportAuditRequest) GetRead() *ReadOptions {
-	if x != nil {
-		return x.Read
-	}
-	return nil
 }
 
 type ExportAuditResponse struct {
@@ -1034,13 +1026,12 @@ const file_hoist_v1_audit_proto_rawDesc = "" +
 	"\achanges\x18\x06 \x03(\tR\achanges\x12\x14\n" +
 	"\x05cause\x18\a \x01(\tR\x05cause\x12\x12\n" +
 	"\x04flag\x18\b \x01(\tR\x04flag\x12\x16\n" +
-	"\x06review\x18\t \x01(\tR\x06review\"\xa3\x01\n" +
+	"\x06review\x18\t \x01(\tR\x06review\"x\n" +
 	"\x12ExportAuditRequest\x12-\n" +
 	"\x06filter\x18\x01 \x01(\v2\x15.hoist.v1.AuditFilterR\x06filter\x12\x14\n" +
 	"\x05after\x18\x02 \x01(\x04R\x05after\x12\x1d\n" +
 	"\n" +
-	"page_token\x18\x03 \x01(\tR\tpageToken\x12)\n" +
-	"\x04read\x18\x0f \x01(\v2\x15.hoist.v1.ReadOptionsR\x04read\"\xb1\x01\n" +
+	"page_token\x18\x03 \x01(\tR\tpageToken\"\xb1\x01\n" +
 	"\x13ExportAuditResponse\x12\x10\n" +
 	"\x03csv\x18\x01 \x01(\tR\x03csv\x12\x16\n" +
 	"\x06events\x18\x02 \x01(\x05R\x06events\x12&\n" +
@@ -1109,22 +1100,21 @@ var file_hoist_v1_audit_proto_depIdxs = []int32{
 	14, // 8: hoist.v1.AuditRow.origin:type_name -> hoist.v1.ChangeOrigin
 	4,  // 9: hoist.v1.AuditRow.evidence:type_name -> hoist.v1.AuditEvidence
 	1,  // 10: hoist.v1.ExportAuditRequest.filter:type_name -> hoist.v1.AuditFilter
-	10, // 11: hoist.v1.ExportAuditRequest.read:type_name -> hoist.v1.ReadOptions
-	12, // 12: hoist.v1.ExportAuditResponse.position:type_name -> hoist.v1.Position
-	9,  // 13: hoist.v1.VerifyAuditResponse.findings:type_name -> hoist.v1.AuditFinding
-	11, // 14: hoist.v1.VerifyAuditResponse.expired_at:type_name -> google.protobuf.Timestamp
-	12, // 15: hoist.v1.VerifyAuditResponse.position:type_name -> hoist.v1.Position
-	0,  // 16: hoist.v1.AuditService.List:input_type -> hoist.v1.ListAuditRequest
-	5,  // 17: hoist.v1.AuditService.Export:input_type -> hoist.v1.ExportAuditRequest
-	7,  // 18: hoist.v1.AuditService.Verify:input_type -> hoist.v1.VerifyAuditRequest
-	2,  // 19: hoist.v1.AuditService.List:output_type -> hoist.v1.ListAuditResponse
-	6,  // 20: hoist.v1.AuditService.Export:output_type -> hoist.v1.ExportAuditResponse
-	8,  // 21: hoist.v1.AuditService.Verify:output_type -> hoist.v1.VerifyAuditResponse
-	19, // [19:22] is the sub-list for method output_type
-	16, // [16:19] is the sub-list for method input_type
-	16, // [16:16] is the sub-list for extension type_name
-	16, // [16:16] is the sub-list for extension extendee
-	0,  // [0:16] is the sub-list for field type_name
+	12, // 11: hoist.v1.ExportAuditResponse.position:type_name -> hoist.v1.Position
+	9,  // 12: hoist.v1.VerifyAuditResponse.findings:type_name -> hoist.v1.AuditFinding
+	11, // 13: hoist.v1.VerifyAuditResponse.expired_at:type_name -> google.protobuf.Timestamp
+	12, // 14: hoist.v1.VerifyAuditResponse.position:type_name -> hoist.v1.Position
+	0,  // 15: hoist.v1.AuditService.List:input_type -> hoist.v1.ListAuditRequest
+	5,  // 16: hoist.v1.AuditService.Export:input_type -> hoist.v1.ExportAuditRequest
+	7,  // 17: hoist.v1.AuditService.Verify:input_type -> hoist.v1.VerifyAuditRequest
+	2,  // 18: hoist.v1.AuditService.List:output_type -> hoist.v1.ListAuditResponse
+	6,  // 19: hoist.v1.AuditService.Export:output_type -> hoist.v1.ExportAuditResponse
+	8,  // 20: hoist.v1.AuditService.Verify:output_type -> hoist.v1.VerifyAuditResponse
+	18, // [18:21] is the sub-list for method output_type
+	15, // [15:18] is the sub-list for method input_type
+	15, // [15:15] is the sub-list for extension type_name
+	15, // [15:15] is the sub-list for extension extendee
+	0,  // [0:15] is the sub-list for field type_name
 }
 
 func init() { file_hoist_v1_audit_proto_init() }

@@ -45,7 +45,7 @@ const (
 type AuditServiceClient interface {
 	List(context.Context, *v1.ListAuditRequest) (*v1.ListAuditResponse, error)
 	// Export returns one part of a CSV file with a row for each audit event and its evidence, oldest
-	// first.
+	// first. It needs a quorum, so that the file has every acknowledged write.
 	Export(context.Context, *v1.ExportAuditRequest) (*v1.ExportAuditResponse, error)
 	// Verify reads every audit event that this server stores and checks the hash chain.
 	Verify(context.Context, *v1.VerifyAuditRequest) (*v1.VerifyAuditResponse, error)
@@ -121,7 +121,7 @@ func (c *auditServiceClient) Verify(ctx context.Context, req *v1.VerifyAuditRequ
 type AuditServiceHandler interface {
 	List(context.Context, *v1.ListAuditRequest) (*v1.ListAuditResponse, error)
 	// Export returns one part of a CSV file with a row for each audit event and its evidence, oldest
-	// first.
+	// first. It needs a quorum, so that the file has every acknowledged write.
 	Export(context.Context, *v1.ExportAuditRequest) (*v1.ExportAuditResponse, error)
 	// Verify reads every audit event that this server stores and checks the hash chain.
 	Verify(context.Context, *v1.VerifyAuditRequest) (*v1.VerifyAuditResponse, error)

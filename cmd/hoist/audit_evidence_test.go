@@ -136,10 +136,10 @@ func TestAuditExport_AnswersAnAuditorFromTheArchive_Long(t *testing.T) {
 	})
 	q := start(t)
 	file := parseEvidenceFile(t, q.run("vera", "audit", "export", "-o", "csv"))
-	people := []string{"author", "approvers", "title", "reason"}
+	attribution := []string{"author", "approvers", "title", "reason"}
 	for question, c := range map[string]struct{ got, want []string }{
 		"Who approved this release?": {
-			file.where("rollout.land", "flag/checkout", append(people, "changes")...),
+			file.where("rollout.land", "flag/checkout", append(attribution, "changes")...),
 			[]string{"dana | rita | New checkout | ticket of New checkout | default: serves off → on"},
 		},
 		"Was protection ever off?": {
@@ -151,7 +151,7 @@ func TestAuditExport_AnswersAnAuditorFromTheArchive_Long(t *testing.T) {
 			file.where("flag.put", "flag/search", "author", "approvers", "changes")[1:], []string{"dana |  | default: serves off → on"},
 		},
 		"Who wrote a change that its approver applied before the upgrade?": {
-			file.where("flag.put", "flag/legacy", append(people, "actor")...)[1:],
+			file.where("flag.put", "flag/legacy", append(attribution, "actor")...)[1:],
 			[]string{"dana | rita | not recorded | ticket of Before the upgrade | rita"},
 		},
 		"Was each emergency change reviewed?": {
@@ -162,7 +162,7 @@ func TestAuditExport_AnswersAnAuditorFromTheArchive_Long(t *testing.T) {
 			file.where("flag.kill", "", "flag", "author", "reason", "changes"), []string{"checkout | otto | payments fail | killed false → true"},
 		},
 		"Who planned the automatic changes?": {
-			slices.Concat(slices.Compact(file.where("schedule.move", "flag/sale", people[:3]...)),
+			slices.Concat(slices.Compact(file.where("schedule.move", "flag/sale", attribution[:3]...)),
 				file.where("segment.expire", "", "cause", "author", "approvers")),
 			[]string{"dana | rita | '=Winter sale", "end date | dana | rita"},
 		},
@@ -181,7 +181,7 @@ func TestAuditExport_AnswersAnAuditorFromTheArchive_Long(t *testing.T) {
 	} {
 		require.Equal(t, c.want, c.got, question)
 	}
-	fillers := file.where("flag.put", "flag/filler", people...)[1:]
+	fillers := file.where("flag.put", "flag/filler", attribution...)[1:]
 	require.Len(t, fillers, 1100)
 	for i, row := range fillers {
 		require.Equal(t, fmt.Sprintf("dana | rita | Filler %d | ticket of Filler %[1]d", i), row)

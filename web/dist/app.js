@@ -1,1 +1,1 @@
-import"./chunk-FLANUGDH.js";
+import"./chunk-B4UYCKWL.js";

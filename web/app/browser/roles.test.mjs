@@ -68,6 +68,7 @@ test("editor: learns who can kill, also on a phone", async (t) => {
   const page = await open(t, "editor", "flag=checkout");
   await page.setViewportSize({ width: 375, height: 720 });
   const kill = page.getByRole("button", { name: "Kill needs operator" });
+  assert.equal(await kill.getAttribute("aria-disabled"), "true");
   await kill.click({ force: true }); // otherwise Playwright waits for the button to be enabled
   await page.getByRole("status").getByText("Requires the operator role in dev.").waitFor();
   assert.equal(await page.getByRole("dialog").count(), 0);

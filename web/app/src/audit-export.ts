@@ -2,21 +2,19 @@
 import { api } from "./api";
 import type { AuditFilterJson } from "./api/hoist/v1/audit_pb";
 import { counted } from "./format";
+import { readAllPages } from "./pages";
 import { toast } from "./parts/dialog";
 
 /** exportCsv downloads all events that match the filter, not only those on the screen. */
 export async function exportCsv(filter: AuditFilterJson): Promise<void> {
-  const parts: Blob[] = []; // a browser keeps large blobs on disk
-  let [events, warning, pageToken] = [0, "", ""];
-  do {
-    const part = await api.read("AuditService/Export", { filter: { ...filter, includeReleases: true }, pageToken });
-    parts.push(new Blob([part.csv ?? ""]));
-    events += part.events ?? 0;
-    warning ||= part.warning ?? "";
-    pageToken = part.nextPageToken ?? "";
-  } while (pageToken);
+  const parts = await readAllPages(async (pageToken) => {
+    const { csv = "", ...part } = await api.read("AuditService/Export", { filter: { ...filter, includeReleases: true }, pageToken });
+    return { ...part, blob: new Blob([csv]) }; // a browser keeps large blobs on disk
+  });
+  const [events, warning] = [parts.reduce((sum, part) => sum + (part.events ?? 0), 0), parts[0]?.warning ?? ""];
+  const blobs = parts.map((part) => part.blob);
   const link = Object.assign(document.createElement("a"), {
-    href: URL.createObjectURL(new Blob(parts, { type: "text/csv" })),
+    href: URL.createObjectURL(new Blob(blobs, { type: "text/csv" })),
     download: `hoist-audit-${filter.environment ?? "all"}.csv`,
   });
   link.click();

@@ -25,7 +25,8 @@ func TestFlagKill_AcceptsAnyText(t *testing.T) {
 		require.Contains(t, runHoist(t, "flag", args[0], key, args[1], text).Stderr, "warning: text changed: ")
 		require.Contains(t, mustRun(t, "eval", key), "false  off")
 	}
-	require.Equal(t, 3, strings.Count(mustRun(t, "audit", "list"), "5xx above 5 % service: caf?"))
+	listed := mustRun(t, "audit", "list", "-o", "json")
+	require.Equal(t, 2*3, strings.Count(listed, "5xx above 5 % service: caf?"), "in each event, and in its evidence")
 }
 
 func TestFlag_CreateEnableKillUnkill(t *testing.T) {

@@ -43,7 +43,7 @@ interface Page {
 /** The number of audit events that one page reads. */
 const maxEvents = 1000;
 
-/** isListed omits the steps that a rollout takes by itself. Its own screen has them. */
+/** isListed omits a rollout's automatic steps. Its own screen has them. */
 const isListed = (row: AuditRowJson) =>
   !row.target?.startsWith("rollout/") || row.actor?.kind !== "system" || /^rollout\.(start|land|rollback|abort)$/.test(row.verb ?? "");
 

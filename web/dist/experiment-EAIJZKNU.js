@@ -1,1 +1,0 @@
-import{b as o,c as r}from"./chunk-VER4FNWW.js";import"./chunk-OFZNH5X6.js";import"./chunk-5GMHU3NR.js";import"./chunk-XRBPJYH4.js";import"./chunk-IZKCI2ZF.js";import"./chunk-PPB62MWW.js";import"./chunk-DLTY5EXY.js";import"./chunk-UQVJ3SMB.js";import"./chunk-RSXD3LAN.js";import"./chunk-FLANUGDH.js";export{r as Experiment,o as State};

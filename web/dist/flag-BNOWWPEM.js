@@ -1,1 +1,0 @@
-import{Hb as o}from"./chunk-RSXD3LAN.js";import"./chunk-FLANUGDH.js";export{o as Flag};

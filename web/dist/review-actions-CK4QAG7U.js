@@ -1,1 +1,0 @@
-import{a as o,b as r}from"./chunk-VG2JBEJR.js";import"./chunk-TOUOG3TV.js";import"./chunk-PPB62MWW.js";import"./chunk-E67YEIQB.js";import"./chunk-K5SKO2SZ.js";import"./chunk-DLTY5EXY.js";import"./chunk-UQVJ3SMB.js";import"./chunk-RSXD3LAN.js";import"./chunk-FLANUGDH.js";export{r as ReviewActions,o as confirmCancel};

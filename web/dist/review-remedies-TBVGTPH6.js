@@ -1,1 +1,0 @@
-import{a as o,b as r,c as m}from"./chunk-E67YEIQB.js";import"./chunk-K5SKO2SZ.js";import"./chunk-DLTY5EXY.js";import"./chunk-UQVJ3SMB.js";import"./chunk-RSXD3LAN.js";import"./chunk-FLANUGDH.js";export{o as editActions,r as editAlternative,m as unblockActions};

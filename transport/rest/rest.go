@@ -352,7 +352,7 @@ func At(state *fsm.State) Position { return Position{state.Epoch(), state.Index(
 // List is a page of items.
 type List[T any] struct {
 	Items []T `json:"items"`
-	Place     // embeds Position under its released name
+	Position
 	// Send this value as the parameter `cursor` to get the next page. It is absent on the last page.
 	NextCursor string `json:"nextCursor,omitempty"`
 }

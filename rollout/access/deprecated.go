@@ -1,4 +1,0 @@
-package access
-
-// Deprecated: use Registry.
-type Book = Registry

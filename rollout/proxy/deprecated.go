@@ -1,4 +1,0 @@
-package proxy
-
-// Deprecated: use Reconciler.
-type Keeper = Reconciler

@@ -1,4 +1,0 @@
-package webhook
-
-// Deprecated: use Registry.
-type Book = Registry

@@ -1,4 +1,0 @@
-package rest
-
-// Deprecated: use Position.
-type Place = Position

@@ -1,4 +1,0 @@
-package signon
-
-// Deprecated: use User.
-type Person = User

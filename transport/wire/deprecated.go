@@ -1,4 +1,0 @@
-package wire
-
-// Deprecated: use Position.
-type Place = Position

@@ -34,7 +34,7 @@ linters:
         linters: [errcheck, bodyclose] # a test asserts what it is about; a Close on its way out is not
       - path: ^(evaluator/problems|fsm/model/(error|wording))\.go
         linters: [unused]
-        text: origin is unused # embedded for a promoted method that only internal/replay/message can call
+        text: origin is unused # embedded for a promoted method that only evaluator/message can call
     paths:
       - transport/api # written by protoc-gen-go and protoc-gen-connect-go
 issues: # all of them at once

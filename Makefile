@@ -122,7 +122,7 @@ report: bin/gotestsum ## Run the tests and write bin/junit.xml for a build serve
 
 generate: ## Generate the API code from transport/proto (needs Node for buf), and embed the toolchain's time zones
 	cd transport/proto && $(BUF) generate
-	$(GO) generate ./fsm/zone ./internal/format/schema
+	$(GO) generate ./internal/schedules/zone ./internal/format/schema
 
 checkgenerate: generate ## Fail when the committed generated code is out of date
 	git diff --exit-code -- transport/api internal/format/schema

@@ -48,7 +48,7 @@ check contract        always  sdk  hoist,debian,oldest,npm,python3     run_contr
 check sim             always  low  -                                   make_slow_target sim SEEDS=16
 check chart           changed low  servers,helm,python3                make_slow_target chart
 check race-build      changed low  cc                                  make_slow_target race-build PKG=./cluster/...
-check sim-experiments release low2 -                                   simulate ./rollout/internal/sequential 1000
+check sim-experiments release low2 -                                   simulate ./internal/experiment/sequential 1000
 check sim-requests    release low3 -                                   simulate ./internal/leader/requesthealth 500
 check sim-pages       release low3 -                                   simulate ./rollout 500
 check page-rollouts   release -    hoist,debian,npm,chromium           make_target page-rollouts
@@ -93,7 +93,7 @@ paths sdk-java      sdk/java sdk/spec examples/spring-service
 paths sdk-node      sdk/node sdk/spec examples/node-service
 paths sdk-python    sdk/python sdk/spec examples/python-service
 paths sdk-browser   sdk/browser
-paths importers     conformance/engines fsm/manifest/importer
+paths importers     conformance/engines internal/importer
 paths sdk-nextjs    examples/nextjs-app sdk/node/test/nextjs.ts
 paths frameworks    sdk/frameworks sdk/node/src/middleware.ts sdk/python/src/hoistflags/_{asgi,middleware,wsgi}.py 'sdk/java/*/HoistFilter.java' \
 	sdk/java/spring-boot-starter docs/guides/sdk-{go,java,node,python}.md

@@ -11,13 +11,17 @@ import (
 	"testing"
 
 	"github.com/hoistflags/hoist/fsm/model"
-	"github.com/hoistflags/hoist/rollout/experiment"
-	"github.com/hoistflags/hoist/rollout/statistics"
+	"github.com/hoistflags/hoist/internal/experiment"
 )
 
 // growthBookResult is the result of GrowthBook's engine, gbstats, for two arms: the difference of their rates, with its fixed-horizon and
 // sequential intervals.
 type growthBookResult struct{ estimate, low, high, sequentialLow, sequentialHigh float64 }
+
+// armTotals counts the users of an arm, and those of them who have the event.
+type armTotals struct{ People, Events int64 }
+
+type block struct{ Control, Treatment armTotals }
 
 func TestStatistics_AgreeWithGrowthBook(t *testing.T) {
 	folder := t.TempDir()
@@ -39,7 +43,7 @@ func runCommand(t *testing.T, in []byte, name string, args ...string) []byte {
 	return out
 }
 
-func runGrowthBookStatistics(t *testing.T, python string, blocks []statistics.Block) (said []growthBookResult) {
+func runGrowthBookStatistics(t *testing.T, python string, blocks []block) (said []growthBookResult) {
 	t.Helper()
 	var in bytes.Buffer
 	for _, b := range blocks {
@@ -60,9 +64,9 @@ func runGrowthBookStatistics(t *testing.T, python string, blocks []statistics.Bl
 }
 
 // withRandomUsers adds users to both arms; the given fraction of them has the event.
-func withRandomUsers(r *rand.Rand, b statistics.Block, people int, control, treatment float64) statistics.Block {
+func withRandomUsers(r *rand.Rand, b block, people int, control, treatment float64) block {
 	for _, arm := range []struct {
-		arm  *statistics.Arm
+		arm  *armTotals
 		rate float64
 	}{{&b.Control, control}, {&b.Treatment, treatment}} {
 		arm.arm.People += int64(people)
@@ -76,7 +80,7 @@ func withRandomUsers(r *rand.Rand, b statistics.Block, people int, control, trea
 }
 
 // hoistDifference returns the result of an experiment with these totals. gbstats tunes its test for 5,000 users.
-func hoistDifference(b statistics.Block) *experiment.Difference {
+func hoistDifference(b block) *experiment.Difference {
 	x := &model.Experiment{Metrics: []model.MetricOutcomes{{
 		Metric: model.OutcomeMetric{Kind: model.OutcomeRate, Good: model.GoodUp},
 		Arms: []model.OutcomeCount{
@@ -92,10 +96,10 @@ func hoistDifference(b statistics.Block) *experiment.Difference {
 // With many events the likelihood ratio is close to the Wald statistic of gbstats, so verdicts differ only at the boundary.
 func requireIntervalsAgree(t *testing.T, python string) {
 	r := rand.New(rand.NewPCG(1, 1))
-	var blocks []statistics.Block
+	var blocks []block
 	for range 500 {
 		rate := 0.05 + r.Float64()/2
-		blocks = append(blocks, withRandomUsers(r, statistics.Block{}, 2000+r.IntN(20_000), rate, rate*(0.85+0.3*r.Float64())))
+		blocks = append(blocks, withRandomUsers(r, block{}, 2000+r.IntN(20_000), rate, rate*(0.85+0.3*r.Float64())))
 	}
 	for i, said := range runGrowthBookStatistics(t, python, blocks) {
 		b, ours := blocks[i], hoistDifference(blocks[i])
@@ -111,10 +115,10 @@ func requireIntervalsAgree(t *testing.T, python string) {
 func compareFalseAlarmRates(t *testing.T, python string) {
 	const runs, looks, people, rate = 400, 100, 200, 0.05
 	r := rand.New(rand.NewPCG(2, 2))
-	var seen []statistics.Block
+	var seen []block
 	ours := 0
 	for range runs {
-		var all statistics.Block
+		var all block
 		proven := false
 		for range looks {
 			all = withRandomUsers(r, all, people, rate, rate)

@@ -246,19 +246,19 @@ func guardDefects() []defect {
 			folder: "rollout", edits: []sourceEdit{skipStatement(`s.dropOutdated()`)},
 			test: "TestController_DropsSuccessFromBeforeRaise"},
 		{name: "guard-haproxy-abort", symptom: "a request that HAProxy's client gave up on is a success",
-			folder: "rollout/proxy", edits: []sourceEdit{{`streaming := excess(`, `if PLANTED {
+			folder: "internal/proxy", edits: []sourceEdit{{`streaming := excess(`, `if PLANTED {
 					abandoned = 0
 				}
 				streaming := excess(`}},
 			test: "TestHAProxyStats_CountsRequestsWithoutResponse"},
 		{name: "guard-envoy-abort", symptom: "a request that Envoy's client gave up on is not counted",
-			folder: "rollout/proxy", edits: []sourceEdit{skipStatement(`abandoned = min(missing, before.suspect)`)},
+			folder: "internal/proxy", edits: []sourceEdit{skipStatement(`abandoned = min(missing, before.suspect)`)},
 			test: "TestLoad_CountsRequestsWithoutResult"},
 		{name: "guard-ignores-backlog", symptom: "requests that hang do not block a traffic metric",
-			folder: "rollout/proxy", edits: []sourceEdit{{`if last <= first+`, `if PLANTED || last <= first+`}},
+			folder: "internal/proxy", edits: []sourceEdit{{`if last <= first+`, `if PLANTED || last <= first+`}},
 			test: "TestWindow_ReportsMissingRequests"},
 		{name: "guard-envoy-no-host", symptom: "a target without a healthy host passes on its earlier requests",
-			folder: "rollout/proxy", edits: []sourceEdit{{`Undercounts: true}`, `Undercounts: !PLANTED}`}},
+			folder: "internal/proxy", edits: []sourceEdit{{`Undercounts: true}`, `Undercounts: !PLANTED}`}},
 			test: "TestClients_EnvoyUndercounts"},
 	}
 }

@@ -7,7 +7,7 @@ func closedLoopDefects() []defect {
 		{
 			name:    "loop-503-is-throttling",
 			symptom: "the 503 of a service under release counts as a rate limit",
-			folder:  "rollout/web",
+			folder:  "rollout/provider/web",
 			edits: []sourceEdit{
 				{"request.URL.Scheme == model.SourceScheme {", "request.URL.Scheme == model.SourceScheme || PLANTED {"},
 			},

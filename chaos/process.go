@@ -16,7 +16,7 @@ import (
 	"connectrpc.com/connect"
 
 	"github.com/hoistflags/hoist/cluster/clustertest"
-	"github.com/hoistflags/hoist/cluster/freeport"
+	"github.com/hoistflags/hoist/internal/system/freeport"
 	"github.com/hoistflags/hoist/internal/system/launcher"
 	hoistv1 "github.com/hoistflags/hoist/transport/api/hoist/v1"
 	"github.com/hoistflags/hoist/transport/api/hoist/v1/hoistv1connect"

@@ -7,7 +7,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/hoistflags/hoist/cluster/freeport"
+	"github.com/hoistflags/hoist/internal/system/freeport"
 )
 
 // Rolling restarts every node of a process world gracefully, followers first and the leader last, and waits for each.

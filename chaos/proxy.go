@@ -11,7 +11,7 @@ import (
 	"time"
 
 	"github.com/hoistflags/hoist/cluster/clustertest"
-	"github.com/hoistflags/hoist/cluster/freeport"
+	"github.com/hoistflags/hoist/internal/system/freeport"
 )
 
 // linkTable holds the fault state of every link in a process world. Proxies consult it for each chunk that they forward.

@@ -12,9 +12,9 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/hoistflags/hoist/cluster"
-	"github.com/hoistflags/hoist/cluster/freeport"
 	"github.com/hoistflags/hoist/cluster/storage"
 	"github.com/hoistflags/hoist/fsm"
+	"github.com/hoistflags/hoist/internal/system/freeport"
 )
 
 // corruption is a way to corrupt the data directory of a stopped server.

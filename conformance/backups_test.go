@@ -18,7 +18,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	backup "github.com/hoistflags/hoist/cluster"
-	"github.com/hoistflags/hoist/cluster/freeport"
+	"github.com/hoistflags/hoist/internal/system/freeport"
 )
 
 const minIOUser, minIOSecret = "hoist", "only for tests"

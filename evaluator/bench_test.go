@@ -108,40 +108,6 @@ func BenchmarkParseContext(b *testing.B) {
 	}
 }
 
-func BenchmarkIndex(b *testing.B) {
-	for _, n := range []int{10, 1_000, 10_000, 100_000} {
-		keys := make([]string, n)
-		edit := new(evaluator.Index[*int]).Edit()
-		for i := range keys {
-			keys[i] = fmt.Sprintf("service.feature-%d", i)
-			edit.Put(keys[i], new(int), uint64(i))
-		}
-		x := edit.Done()
-		b.Run(fmt.Sprintf("get-%d", n), func(b *testing.B) {
-			i := 0
-			mustNotAllocate(b, func() { x.Get(keys[0]) })
-			for b.Loop() {
-				if _, ok := x.Get(keys[i]); !ok {
-					b.Fatal("lost")
-				}
-				if i += 7919; i >= n {
-					i %= n
-				}
-			}
-		})
-		b.Run(fmt.Sprintf("with-%d", n), func(b *testing.B) {
-			i := 0
-			v := new(int)
-			for b.Loop() {
-				x.With(keys[i], v, 1)
-				if i += 7919; i >= n {
-					i %= n
-				}
-			}
-		})
-	}
-}
-
 // snapshotWithFlags returns a snapshot of n simple flags.
 func snapshotWithFlags(t testing.TB, n int) *evaluator.Snapshot {
 	changes := evaluator.Changes{Revision: 1}

@@ -10,7 +10,7 @@ import (
 	"unicode"
 	"unicode/utf8"
 
-	"github.com/hoistflags/hoist/internal/replay/pattern"
+	"github.com/hoistflags/hoist/evaluator/pattern"
 )
 
 // Limits of a single definition. The state machine validates everything that involves other flags: dangling references, cycles, depth and

@@ -9,7 +9,7 @@ import (
 	"github.com/go-json-experiment/json"
 	"github.com/go-json-experiment/json/jsontext"
 
-	"github.com/hoistflags/hoist/internal/replay/message"
+	"github.com/hoistflags/hoist/evaluator/message"
 )
 
 // DecodeFlag strictly decodes one flag. It rejects unknown, duplicate and mis-cased fields with Problems that have the field's path and a

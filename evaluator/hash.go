@@ -1,6 +1,6 @@
 package evaluator
 
-import "github.com/hoistflags/hoist/internal/replay/pmap"
+import "github.com/hoistflags/hoist/evaluator/pmap"
 
 // sameText is a == b, optimised for short strings. Two overlapping loads are cheaper than the call into the runtime.
 func sameText(a, b string) bool {

@@ -9,7 +9,7 @@ import (
 	"time"
 	"unicode"
 
-	"github.com/hoistflags/hoist/internal/replay/stringop"
+	"github.com/hoistflags/hoist/evaluator/stringop"
 )
 
 // LintExpiry returns a warning if a temporary flag has expired at now. It is separate from Lint because it is the only warning that depends

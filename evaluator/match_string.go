@@ -6,7 +6,7 @@ import (
 	"strings"
 	"sync"
 
-	"github.com/hoistflags/hoist/internal/replay/pattern"
+	"github.com/hoistflags/hoist/evaluator/pattern"
 )
 
 // affixMatcher implements starts-with, ends-with and contains.

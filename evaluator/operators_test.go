@@ -11,7 +11,7 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
-	"github.com/hoistflags/hoist/internal/replay/stringop"
+	"github.com/hoistflags/hoist/evaluator/stringop"
 )
 
 func TestOperators_RowsAreComplete(t *testing.T) {
@@ -69,7 +69,7 @@ func TestOperators_AreListedByKind(t *testing.T) {
 		return names
 	}
 	comparesStrings := func(o operator) bool { return o.accepts(optIgnoreCase) }
-	assert.Equal(t, names(comparesStrings), stringop.With(stringop.Literal|stringop.Pattern), "add a row in internal/replay/stringop")
+	assert.Equal(t, names(comparesStrings), stringop.With(stringop.Literal|stringop.Pattern), "add a row in evaluator/stringop")
 
 	for file, has := range map[string]func(operator) bool{
 		"context.ts":                func(o operator) bool { return o.values == numberValues },

@@ -4,7 +4,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/hoistflags/hoist/internal/replay/message"
+	"github.com/hoistflags/hoist/evaluator/message"
 )
 
 // UnreachableReason returns why no user can be served the variant under the given label, or "" if some user may be. by is the bucketing

@@ -7,7 +7,7 @@ import (
 	"unicode/utf8"
 	"unsafe"
 
-	"github.com/hoistflags/hoist/internal/replay/unicode15"
+	"github.com/hoistflags/hoist/evaluator/unicode15"
 )
 
 // stackText returns a string that aliases b, so that a stack buffer can be compared without allocating. The string must not outlive b.

@@ -5,8 +5,8 @@ import (
 	"time"
 
 	"github.com/hoistflags/hoist/fsm/model"
-	"github.com/hoistflags/hoist/internal/replay/fieldchange"
-	"github.com/hoistflags/hoist/internal/replay/stateversion"
+	"github.com/hoistflags/hoist/fsm/replay/fieldchange"
+	"github.com/hoistflags/hoist/fsm/replay/stateversion"
 )
 
 // Policies, tokens and other settings have no history, so their audit events list the fields that changed. This file selects those fields

@@ -8,8 +8,8 @@ import (
 
 	"github.com/hoistflags/hoist/evaluator"
 	"github.com/hoistflags/hoist/fsm/model"
-	"github.com/hoistflags/hoist/internal/replay/flagrule"
-	"github.com/hoistflags/hoist/internal/replay/stateversion"
+	"github.com/hoistflags/hoist/fsm/replay/flagrule"
+	"github.com/hoistflags/hoist/fsm/replay/stateversion"
 )
 
 // This file lets the scheduled requests for one flag or segment apply in order, and finds the conflicts that are certain before their time.

@@ -4,8 +4,8 @@ import (
 	"slices"
 
 	"github.com/hoistflags/hoist/fsm/model"
-	"github.com/hoistflags/hoist/internal/replay/stateversion"
-	"github.com/hoistflags/hoist/internal/replay/verdict"
+	"github.com/hoistflags/hoist/fsm/replay/stateversion"
+	"github.com/hoistflags/hoist/fsm/replay/verdict"
 )
 
 // The approved, scheduled requests form a plan, and each request is reviewed together with it. This file stores what the approval of one

@@ -8,7 +8,7 @@ import (
 	"strings"
 
 	"github.com/hoistflags/hoist/fsm/model"
-	"github.com/hoistflags/hoist/internal/replay/stateversion"
+	"github.com/hoistflags/hoist/fsm/replay/stateversion"
 )
 
 // This file defines the actions on a change request: which are allowed in each status, who may perform them, and their effects.

@@ -4,7 +4,7 @@ import (
 	"slices"
 
 	"github.com/hoistflags/hoist/fsm/model"
-	"github.com/hoistflags/hoist/internal/replay/stateversion"
+	"github.com/hoistflags/hoist/fsm/replay/stateversion"
 )
 
 // An editor can propose an unkill. This file keeps such a request from running until an operator has approved, applied or scheduled it.

@@ -8,8 +8,8 @@ import (
 
 	"github.com/hoistflags/hoist/evaluator"
 	"github.com/hoistflags/hoist/fsm/model"
-	"github.com/hoistflags/hoist/internal/replay/canonical"
-	"github.com/hoistflags/hoist/internal/replay/flagrule"
+	"github.com/hoistflags/hoist/fsm/replay/canonical"
+	"github.com/hoistflags/hoist/fsm/replay/flagrule"
 )
 
 // WriteEffect answers what a write changes, and for which flags. It compares the environment before and after the write, so it does not

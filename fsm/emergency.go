@@ -5,8 +5,8 @@ import (
 
 	"github.com/hoistflags/hoist/evaluator"
 	"github.com/hoistflags/hoist/fsm/model"
-	"github.com/hoistflags/hoist/internal/replay/flagrule"
-	"github.com/hoistflags/hoist/internal/replay/stateversion"
+	"github.com/hoistflags/hoist/fsm/replay/flagrule"
+	"github.com/hoistflags/hoist/fsm/replay/stateversion"
 )
 
 // This file decides which definitions an emergency change may write. It may reduce exposure (exposure.go). Two exceptions exist for what

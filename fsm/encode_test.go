@@ -10,7 +10,7 @@ import (
 
 	"github.com/hoistflags/hoist/fsm"
 	"github.com/hoistflags/hoist/fsm/model"
-	"github.com/hoistflags/hoist/internal/replay/verdict"
+	"github.com/hoistflags/hoist/fsm/replay/verdict"
 	"github.com/hoistflags/hoist/internal/testsupport/proptest"
 )
 

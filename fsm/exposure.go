@@ -7,8 +7,8 @@ import (
 
 	"github.com/hoistflags/hoist/evaluator"
 	"github.com/hoistflags/hoist/fsm/model"
-	"github.com/hoistflags/hoist/internal/replay/flagrule"
-	"github.com/hoistflags/hoist/internal/replay/stateversion"
+	"github.com/hoistflags/hoist/fsm/replay/flagrule"
+	"github.com/hoistflags/hoist/fsm/replay/stateversion"
 )
 
 // This file decides whether a write only reduces exposure. It evaluates no contexts, and reports false whenever it is unsure.

@@ -4,7 +4,7 @@ import (
 	"slices"
 
 	"github.com/hoistflags/hoist/fsm/model"
-	"github.com/hoistflags/hoist/internal/replay/flagrule"
+	"github.com/hoistflags/hoist/fsm/replay/flagrule"
 )
 
 // This file has the comparison of weights that state versions up to 7 use for a reduction of exposure. It ignores salts, attributes and

@@ -9,7 +9,7 @@ import (
 
 	"github.com/hoistflags/hoist/evaluator"
 	"github.com/hoistflags/hoist/fsm/model"
-	"github.com/hoistflags/hoist/internal/replay/flagrule"
+	"github.com/hoistflags/hoist/fsm/replay/flagrule"
 )
 
 // maxMarkedCandidates limits the Candidates of a mark.

@@ -6,7 +6,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/hoistflags/hoist/fsm"
-	"github.com/hoistflags/hoist/internal/replay/drift"
+	"github.com/hoistflags/hoist/fsm/replay/drift"
 )
 
 var keepingDrift = drift.Applier{KeepsDrift: true}

@@ -7,7 +7,7 @@ import (
 
 	"github.com/hoistflags/hoist/evaluator"
 	"github.com/hoistflags/hoist/fsm/model"
-	"github.com/hoistflags/hoist/internal/replay/flagrule"
+	"github.com/hoistflags/hoist/fsm/replay/flagrule"
 )
 
 // A later write masks a guarded one if it turns the flag off, or replaces a part that the guarded write changed.

@@ -7,7 +7,7 @@ import (
 
 	"github.com/hoistflags/hoist/evaluator"
 	"github.com/hoistflags/hoist/fsm/model"
-	"github.com/hoistflags/hoist/internal/replay/flagrule"
+	"github.com/hoistflags/hoist/fsm/replay/flagrule"
 )
 
 // Since state version 7 a mark records which results its write changed. This file computes them, and decides whether a definition serves a

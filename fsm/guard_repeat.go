@@ -4,8 +4,8 @@ import (
 	"cmp"
 
 	"github.com/hoistflags/hoist/fsm/model"
-	"github.com/hoistflags/hoist/internal/replay/stateversion"
-	"github.com/hoistflags/hoist/internal/replay/verdict"
+	"github.com/hoistflags/hoist/fsm/replay/stateversion"
+	"github.com/hoistflags/hoist/fsm/replay/verdict"
 )
 
 // This file applies what failures.go knows to a write that starts a guard.

@@ -4,7 +4,7 @@ import (
 	"slices"
 
 	"github.com/hoistflags/hoist/fsm/model"
-	"github.com/hoistflags/hoist/internal/replay/stateversion"
+	"github.com/hoistflags/hoist/fsm/replay/stateversion"
 )
 
 // This file reverts a guarded write without a merge, so any later write of an object prevents the revert. A restore repeats a revert in

@@ -8,7 +8,7 @@ import (
 
 	"github.com/hoistflags/hoist/fsm"
 	"github.com/hoistflags/hoist/fsm/model"
-	"github.com/hoistflags/hoist/internal/replay/verdict"
+	"github.com/hoistflags/hoist/fsm/replay/verdict"
 )
 
 func TestEndGuard_RejectsInvalidVerdict(t *testing.T) {

@@ -9,7 +9,7 @@ import (
 
 	"github.com/hoistflags/hoist/fsm"
 	"github.com/hoistflags/hoist/fsm/model"
-	"github.com/hoistflags/hoist/internal/replay/verdict"
+	"github.com/hoistflags/hoist/fsm/replay/verdict"
 )
 
 // Released logs are replayed, so the guards of earlier state versions keep the rules of those versions.

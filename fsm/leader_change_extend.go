@@ -4,8 +4,8 @@ import (
 	"maps"
 	"slices"
 
+	"github.com/hoistflags/hoist/fsm/definitions/merge"
 	"github.com/hoistflags/hoist/fsm/model"
-	"github.com/hoistflags/hoist/internal/definitions/merge"
 )
 
 // This file adds a write to the content of an open change request. It runs before the edit is proposed, and not in Apply.

@@ -11,7 +11,7 @@ import (
 	"github.com/hoistflags/hoist/evaluator"
 	"github.com/hoistflags/hoist/fsm"
 	"github.com/hoistflags/hoist/fsm/model"
-	"github.com/hoistflags/hoist/internal/replay/verdict"
+	"github.com/hoistflags/hoist/fsm/replay/verdict"
 )
 
 // putSaleWithRules returns the write of an enabled flag that serves off unless a rule matches. Each rule is "ID ATTRIBUTE VALUE,...

@@ -4,8 +4,8 @@ import (
 	"slices"
 
 	"github.com/hoistflags/hoist/evaluator"
+	"github.com/hoistflags/hoist/fsm/definitions/merge"
 	"github.com/hoistflags/hoist/fsm/model"
-	"github.com/hoistflags/hoist/internal/definitions/merge"
 )
 
 // normalizeForComparison returns f as it would be stored over the stored flag, but with variants, weights and sets of values in the

@@ -8,10 +8,10 @@ import (
 	"strings"
 
 	"github.com/hoistflags/hoist/evaluator"
+	"github.com/hoistflags/hoist/fsm/definitions/merge"
 	"github.com/hoistflags/hoist/fsm/model"
-	"github.com/hoistflags/hoist/internal/definitions/merge"
-	"github.com/hoistflags/hoist/internal/replay/drift"
-	"github.com/hoistflags/hoist/internal/replay/enddate"
+	"github.com/hoistflags/hoist/fsm/replay/drift"
+	"github.com/hoistflags/hoist/fsm/replay/enddate"
 )
 
 // This file finds the writes behind an item's drift in its history. Apply must never reach it. Its functions take definitions as canonical

@@ -12,9 +12,9 @@ import (
 	"github.com/hoistflags/hoist/evaluator"
 	"github.com/hoistflags/hoist/fsm"
 	"github.com/hoistflags/hoist/fsm/model"
+	"github.com/hoistflags/hoist/fsm/replay/verdict"
 	"github.com/hoistflags/hoist/internal/admission/restore"
 	"github.com/hoistflags/hoist/internal/leader/guardrule"
-	"github.com/hoistflags/hoist/internal/replay/verdict"
 )
 
 const ruleOnForTesters = `,"rules":[{"id":"testers","if":[` + clauseIsTester + `],"then":{"variant":"on"}}]`

@@ -5,9 +5,9 @@ import (
 	"slices"
 
 	"github.com/hoistflags/hoist/evaluator"
+	"github.com/hoistflags/hoist/fsm/definitions/direction"
 	"github.com/hoistflags/hoist/fsm/model"
-	"github.com/hoistflags/hoist/internal/definitions/direction"
-	"github.com/hoistflags/hoist/internal/replay/verdict"
+	"github.com/hoistflags/hoist/fsm/replay/verdict"
 )
 
 // This file makes the leader's verdict on a schedule that has a direction. schedule_direction.go applies it.

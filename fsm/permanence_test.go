@@ -20,7 +20,7 @@ import (
 var oldVersionFile = regexp.MustCompile(`_v\d+\.go$`)
 
 func isChangeableFile(name string) bool {
-	return strings.HasPrefix(name, "fsm/leader_") || strings.HasPrefix(name, "internal/") && !strings.HasPrefix(name, "internal/replay/")
+	return strings.HasPrefix(name, "fsm/leader_") || strings.HasPrefix(name, "fsm/definitions/")
 }
 
 func TestFileNames_ShowWhichCodeIsPermanent(t *testing.T) {
@@ -41,7 +41,7 @@ func TestFileNames_ShowWhichCodeIsPermanent(t *testing.T) {
 	})
 
 	t.Run("a file that apply never reaches has the prefix", func(t *testing.T) {
-		isReached := map[string]bool{"fsm/deprecated.go": true}
+		isReached := map[string]bool{}
 		for object := range g.Declarations {
 			_, ok := permanent[object]
 			isReached[g.FileOf(object)] = isReached[g.FileOf(object)] || ok

@@ -4,8 +4,8 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/hoistflags/hoist/evaluator/message"
 	"github.com/hoistflags/hoist/fsm/model"
-	"github.com/hoistflags/hoist/internal/replay/message"
 )
 
 // Verbs of API operations that are not commands. A write gets its verb from its command.

@@ -7,8 +7,8 @@ import (
 
 	"github.com/hoistflags/hoist/evaluator"
 	"github.com/hoistflags/hoist/fsm/model"
-	"github.com/hoistflags/hoist/internal/replay/flagrule"
-	"github.com/hoistflags/hoist/internal/replay/stateversion"
+	"github.com/hoistflags/hoist/fsm/replay/flagrule"
+	"github.com/hoistflags/hoist/fsm/replay/stateversion"
 )
 
 // This file enforces protected environments, the limits of emergency changes, and the maximum step size.

@@ -6,7 +6,7 @@ import (
 	"strings"
 
 	"github.com/hoistflags/hoist/fsm/model"
-	"github.com/hoistflags/hoist/internal/replay/stateversion"
+	"github.com/hoistflags/hoist/fsm/replay/stateversion"
 )
 
 // A ring of a rollout adds a rule with segments to the served flag. Those references are in no definition, and so not in the graph.

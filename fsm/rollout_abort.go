@@ -6,7 +6,7 @@ import (
 
 	"github.com/hoistflags/hoist/evaluator"
 	"github.com/hoistflags/hoist/fsm/model"
-	"github.com/hoistflags/hoist/internal/replay/flagrule"
+	"github.com/hoistflags/hoist/fsm/replay/flagrule"
 )
 
 // A partial abort ends a rollout, and in the same write stores a split that keeps some or all of its users. The split is written like a

@@ -9,8 +9,8 @@ import (
 
 	"github.com/hoistflags/hoist/fsm"
 	"github.com/hoistflags/hoist/fsm/model"
+	"github.com/hoistflags/hoist/fsm/replay/flagrule"
 	"github.com/hoistflags/hoist/internal/admission/restore"
-	"github.com/hoistflags/hoist/internal/replay/flagrule"
 	"github.com/hoistflags/hoist/internal/testsupport/proptest"
 )
 

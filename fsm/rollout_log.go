@@ -6,8 +6,8 @@ import (
 	"strings"
 
 	"github.com/hoistflags/hoist/fsm/model"
-	"github.com/hoistflags/hoist/internal/replay/rolloutrule"
-	"github.com/hoistflags/hoist/internal/replay/stateversion"
+	"github.com/hoistflags/hoist/fsm/replay/rolloutrule"
+	"github.com/hoistflags/hoist/fsm/replay/stateversion"
 )
 
 // RolloutLog is the log of all rollout events and measurements. It is a hash chain like the audit log, with RolloutRecords as records. The

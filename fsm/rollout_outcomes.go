@@ -5,7 +5,7 @@ import (
 
 	"github.com/hoistflags/hoist/evaluator"
 	"github.com/hoistflags/hoist/fsm/model"
-	"github.com/hoistflags/hoist/internal/replay/rolloutrule"
+	"github.com/hoistflags/hoist/fsm/replay/rolloutrule"
 )
 
 // comparableMetric returns the outcome metric that a plan names. Rollouts store the definition of the built-in one, so changing it needs

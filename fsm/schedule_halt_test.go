@@ -10,7 +10,7 @@ import (
 	"github.com/hoistflags/hoist/evaluator"
 	"github.com/hoistflags/hoist/fsm"
 	"github.com/hoistflags/hoist/fsm/model"
-	"github.com/hoistflags/hoist/internal/replay/stateversion"
+	"github.com/hoistflags/hoist/fsm/replay/stateversion"
 )
 
 // launchCommand returns a file-defined schedule of the flag a that has begun, and serves on to all users until a later level.
@@ -66,7 +66,7 @@ func TestGuard_RevertAfterKillRolloutsRestoresOnlyADisablingOccurrence(t *testin
 
 func TestKillRollouts_TurnsNoFlagOn(t *testing.T) {
 	for _, s := range []model.Schedule{{Action: model.ActionDisable}, {Action: model.ActionValue, Variant: "off"}} {
-		for version, want := range map[int]string{fsm.StateVersion: "off", model.VersionExplicitSwitch - 1: "on"} {
+		for version, want := range map[int]string{fsm.StateVersion: "off", stateversion.ExplicitSwitch - 1: "on"} {
 			n := nodeAtOldestVersion(t)
 			n.raiseStateVersion(version)
 			n.putFlags(flagServingOn("a", ""))

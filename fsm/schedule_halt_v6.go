@@ -3,7 +3,7 @@ package fsm
 import (
 	"github.com/hoistflags/hoist/evaluator"
 	"github.com/hoistflags/hoist/fsm/model"
-	"github.com/hoistflags/hoist/internal/replay/flagrule"
+	"github.com/hoistflags/hoist/fsm/replay/flagrule"
 )
 
 // keepsOffInVersion6 reports whether a schedule gives the off variant, and no other, a higher weight than own, which the definition serves.

@@ -7,6 +7,7 @@ import (
 
 	"github.com/hoistflags/hoist/fsm"
 	"github.com/hoistflags/hoist/fsm/model"
+	"github.com/hoistflags/hoist/fsm/replay/stateversion"
 )
 
 // holdSwitch makes a window from minute 10 to minute 60 hold the switch of the flag a against its definition.
@@ -72,7 +73,7 @@ func TestSetEnabled_KeepsOccurrenceThatServesAVariant(t *testing.T) {
 
 func TestSetEnabled_KeepsOccurrenceAtVersion5(t *testing.T) {
 	n := nodeAtOldestVersion(t)
-	n.raiseStateVersion(model.VersionExplicitSwitch - 1)
+	n.raiseStateVersion(stateversion.ExplicitSwitch - 1)
 	n.putFlags(flagServingOn("a", ""))
 	n.holdSwitch(model.ActionEnable)
 	require.False(t, n.mustApply(fsm.SetEnabled{Scope: dev, Key: "a"}).Changed)

@@ -5,7 +5,7 @@ import (
 
 	"github.com/hoistflags/hoist/evaluator"
 	"github.com/hoistflags/hoist/fsm/model"
-	"github.com/hoistflags/hoist/internal/replay/enddate"
+	"github.com/hoistflags/hoist/fsm/replay/enddate"
 )
 
 // In state version 7, the end date of a target was only a REMOVE_TARGET schedule, which ran like any other. This file has the rules for

@@ -2,7 +2,7 @@ package fsm
 
 import (
 	"github.com/hoistflags/hoist/fsm/model"
-	"github.com/hoistflags/hoist/internal/replay/stateversion"
+	"github.com/hoistflags/hoist/fsm/replay/stateversion"
 )
 
 // SettingsHash identifies the environment's explicit policy and the definition of its error budget. Neither advances the environment's

@@ -8,9 +8,9 @@ import (
 
 	"github.com/hoistflags/hoist/evaluator"
 	"github.com/hoistflags/hoist/fsm/model"
-	"github.com/hoistflags/hoist/internal/replay/flagrule"
-	"github.com/hoistflags/hoist/internal/replay/renames"
-	"github.com/hoistflags/hoist/internal/replay/stateversion"
+	"github.com/hoistflags/hoist/fsm/replay/flagrule"
+	"github.com/hoistflags/hoist/fsm/replay/renames"
+	"github.com/hoistflags/hoist/fsm/replay/stateversion"
 )
 
 // This file chooses the split that an edit, a promotion or a schedule continues. See "Raises" in DESIGN.md.

@@ -2,6 +2,7 @@ package fsm
 
 import (
 	"github.com/hoistflags/hoist/evaluator"
+	"github.com/hoistflags/hoist/evaluator/pmap"
 	"github.com/hoistflags/hoist/fsm/model"
 )
 
@@ -33,7 +34,7 @@ type State struct {
 	restoreList
 	unfreezeAt      int64            // earliest possible expiry of a freeze, or 0; derived and not saved
 	recentFlags     *recentFlags     // a cache; not part of the replicated state
-	indexOwner      *evaluator.Owner // owner of the index pages that the unpublished states of one Apply share
+	indexOwner      *pmap.Owner      // owner of the index pages that the unpublished states of one Apply share
 	precomputeCache *precomputeCache // precomputed results for the entry being applied; nil in a published state
 }
 

@@ -8,6 +8,7 @@ import (
 	"sync/atomic"
 
 	"github.com/hoistflags/hoist/evaluator"
+	"github.com/hoistflags/hoist/evaluator/pmap"
 	"github.com/hoistflags/hoist/fsm/model"
 )
 
@@ -84,7 +85,7 @@ func (s *Store) Apply(entries []Entry) []Outcome {
 	start.audit.newEvents, start.rolloutLog.newEvents = nil, nil
 	if len(entries) > 1 {
 		// The states between entries are never published, so they can edit their own index pages in place.
-		start.indexOwner = &evaluator.Owner{}
+		start.indexOwner = &pmap.Owner{}
 		start.audit.newEvents = make([]model.Written, 0, len(entries)) // most entries write one event
 	}
 	state := &start

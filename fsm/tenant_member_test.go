@@ -9,7 +9,7 @@ import (
 
 	"github.com/hoistflags/hoist/fsm"
 	"github.com/hoistflags/hoist/fsm/model"
-	"github.com/hoistflags/hoist/internal/replay/fieldchange"
+	"github.com/hoistflags/hoist/fsm/replay/fieldchange"
 )
 
 func offboardCommand(user string) fsm.OffboardMember {

@@ -2,7 +2,7 @@ package fsm
 
 import (
 	"github.com/hoistflags/hoist/fsm/model"
-	"github.com/hoistflags/hoist/internal/replay/stateversion"
+	"github.com/hoistflags/hoist/fsm/replay/stateversion"
 )
 
 // The rules for applying log entries are versioned, so that servers of different releases compute the same state during an upgrade. See

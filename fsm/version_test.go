@@ -26,7 +26,7 @@ func declaredStateVersions(t *testing.T) map[string]int {
 			require.NoError(t, err, position)
 			gates[spec.Names[0].Name] = version
 		}
-	}, "../internal/replay/stateversion/*.go")
+	}, "replay/stateversion/*.go")
 	return gates
 }
 

@@ -10,9 +10,9 @@ import (
 	"github.com/hoistflags/hoist/fsm"
 	"github.com/hoistflags/hoist/fsm/model"
 	"github.com/hoistflags/hoist/internal/format/reasons"
+	"github.com/hoistflags/hoist/internal/format/safetext"
+	"github.com/hoistflags/hoist/internal/leader/proposal"
 	"github.com/hoistflags/hoist/rollout/internal/condition"
-	"github.com/hoistflags/hoist/rollout/internal/proposal"
-	"github.com/hoistflags/hoist/rollout/internal/safetext"
 )
 
 // MeasureBudget queries the current state of an environment's error budget. A failed measurement is reported in Burn.Failing.

@@ -8,7 +8,7 @@ import (
 	"github.com/hoistflags/hoist/fsm"
 	"github.com/hoistflags/hoist/fsm/model"
 	"github.com/hoistflags/hoist/internal/admission/changecheck"
-	"github.com/hoistflags/hoist/rollout/internal/proposal"
+	"github.com/hoistflags/hoist/internal/leader/proposal"
 )
 
 // This file checks the open change requests and promotions again after commits, so that their authors learn at once that a request needs

@@ -15,6 +15,7 @@ import (
 	"github.com/hoistflags/hoist/evaluator"
 	"github.com/hoistflags/hoist/fsm"
 	"github.com/hoistflags/hoist/fsm/model"
+	"github.com/hoistflags/hoist/internal/notify"
 	"github.com/hoistflags/hoist/rollout"
 )
 
@@ -45,8 +46,8 @@ type operator struct {
 }
 
 func newOperator(t *testing.T, s sequence) *operator {
-	pager := &subscriber{wants: func(e *rollout.Event) bool {
-		return rollout.SeverityOf(e.Type) == rollout.Critical || e.Type == "guard.reverted"
+	pager := &subscriber{wants: func(e *notify.Event) bool {
+		return notify.SeverityOf(e.Type) == notify.Critical || e.Type == "guard.reverted"
 	}}
 	o := &operator{world: newWorldAt(t, pager, s.version), trace: trace{pager: pager}, sequence: s, files: initialFiles()}
 	o.setMetricProvider(o.respondToQuery)

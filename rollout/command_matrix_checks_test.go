@@ -11,6 +11,7 @@ import (
 
 	"github.com/hoistflags/hoist/fsm"
 	"github.com/hoistflags/hoist/fsm/model"
+	"github.com/hoistflags/hoist/internal/notify"
 )
 
 func TestCommandMatrix_HasRowForEveryVerb(t *testing.T) {
@@ -70,7 +71,7 @@ func (row commandRow) checkEventsAndApply(t *testing.T, f *matrixFixture, c fsm.
 		types = f.webhooksAfter(seq, "*")
 	}
 	for _, name := range types {
-		assert.True(t, name == "changes" || KnownEvent(name), "a receiver can subscribe to %s", name)
+		assert.True(t, name == "changes" || notify.KnownEvent(name), "a receiver can subscribe to %s", name)
 	}
 	assert.Equal(t, row.webhook, strings.Join(types, " "), "webhook messages")
 

@@ -11,8 +11,8 @@ import (
 	"github.com/hoistflags/hoist/evaluator"
 	"github.com/hoistflags/hoist/fsm"
 	"github.com/hoistflags/hoist/fsm/model"
-	"github.com/hoistflags/hoist/internal/replay/verdict"
-	"github.com/hoistflags/hoist/rollout/internal/notify"
+	"github.com/hoistflags/hoist/fsm/replay/verdict"
+	"github.com/hoistflags/hoist/internal/notify"
 )
 
 const (
@@ -30,7 +30,7 @@ type subscription string
 
 func (subscription) Listens() bool { return true }
 
-func (s subscription) Listeners(e *Event) []string {
+func (s subscription) Listeners(e *notify.Event) []string {
 	if !model.MatchKey(string(s), e.Type) {
 		return nil
 	}

@@ -9,6 +9,7 @@ import (
 
 	"github.com/hoistflags/hoist/fsm"
 	"github.com/hoistflags/hoist/fsm/model"
+	"github.com/hoistflags/hoist/internal/notify"
 )
 
 // Cluster is the controller's interface to the replicated log.
@@ -36,12 +37,12 @@ type Controller struct {
 	Store     *fsm.Store
 	Cluster   Cluster
 	Sources   Sources
-	Messenger Notifier     // nil: notifications stay queued until a leader has a Notifier
-	Audience  Audience     // nil: only notification targets and the receivers that plans name are notified
-	Clients   Clients      // nil: delivery gates stay closed
-	Meters    Meters       // may be nil
-	Logger    *slog.Logger // may be nil
-	PublicURL string       // where browsers reach the API, without a trailing slash; empty: notifications have no links
+	Notifier  notify.Notifier // nil: notifications stay queued until a leader has a Notifier
+	Audience  notify.Audience // nil: only notification targets and the receivers that plans name are notified
+	Clients   Clients         // nil: delivery gates stay closed
+	Meters    Meters          // may be nil
+	Logger    *slog.Logger    // may be nil
+	PublicURL string          // where browsers reach the API, without a trailing slash; empty: notifications have no links
 
 	sent atomic.Uint64 // counts proposals, for unique request IDs
 }

@@ -17,6 +17,7 @@ import (
 	"github.com/hoistflags/hoist/evaluator"
 	"github.com/hoistflags/hoist/fsm"
 	"github.com/hoistflags/hoist/fsm/model"
+	"github.com/hoistflags/hoist/internal/notify"
 	"github.com/hoistflags/hoist/rollout"
 )
 
@@ -36,7 +37,7 @@ type observedProposal struct {
 }
 
 // withObservedController runs a test in virtual time, under the rules of a state version. notifier may be nil.
-func withObservedController(t *testing.T, version int, notifier rollout.Notifier, test func(w *observedWorld)) {
+func withObservedController(t *testing.T, version int, notifier notify.Notifier, test func(w *observedWorld)) {
 	t.Helper()
 	synctest.Test(t, func(t *testing.T) {
 		w := &observedWorld{world: newWorldAt(t, notifier, version)}

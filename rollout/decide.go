@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"github.com/hoistflags/hoist/fsm/model"
-	"github.com/hoistflags/hoist/internal/replay/rolloutrule"
+	"github.com/hoistflags/hoist/fsm/replay/rolloutrule"
 )
 
 // Gates holds the external conditions that can block a rollout.

@@ -4,7 +4,7 @@ import (
 	"fmt"
 
 	"github.com/hoistflags/hoist/fsm/model"
-	"github.com/hoistflags/hoist/internal/replay/rolloutrule"
+	"github.com/hoistflags/hoist/fsm/replay/rolloutrule"
 )
 
 // This file holds the rule that ends a rollout because of a failure, D2.

@@ -8,7 +8,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/hoistflags/hoist/fsm/model"
-	"github.com/hoistflags/hoist/internal/replay/rolloutrule"
+	"github.com/hoistflags/hoist/fsm/replay/rolloutrule"
 	"github.com/hoistflags/hoist/rollout"
 )
 

@@ -12,7 +12,7 @@ import (
 	"github.com/hoistflags/hoist/fsm"
 	"github.com/hoistflags/hoist/fsm/model"
 	"github.com/hoistflags/hoist/internal/admission/priority"
-	"github.com/hoistflags/hoist/rollout/collector"
+	"github.com/hoistflags/hoist/internal/experiment/collector"
 )
 
 func TestFullDisk_ScheduleTakesFeatureAwayButDoesNotLaunch(t *testing.T) {

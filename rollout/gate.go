@@ -8,11 +8,11 @@ import (
 
 	"github.com/hoistflags/hoist/fsm"
 	"github.com/hoistflags/hoist/fsm/model"
-	"github.com/hoistflags/hoist/fsm/zone"
+	"github.com/hoistflags/hoist/internal/format/safetext"
+	"github.com/hoistflags/hoist/internal/leader/proposal"
 	"github.com/hoistflags/hoist/internal/schedules/calendar"
+	"github.com/hoistflags/hoist/internal/schedules/zone"
 	"github.com/hoistflags/hoist/rollout/internal/condition"
-	"github.com/hoistflags/hoist/rollout/internal/proposal"
-	"github.com/hoistflags/hoist/rollout/internal/safetext"
 )
 
 // gateInterval is the default polling interval of a URL or query gate.

@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"github.com/hoistflags/hoist/fsm/model"
-	"github.com/hoistflags/hoist/rollout/internal/safetext"
+	"github.com/hoistflags/hoist/internal/format/safetext"
 )
 
 // Clients confirms that changes have reached the clients of an environment.

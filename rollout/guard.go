@@ -7,10 +7,10 @@ import (
 
 	"github.com/hoistflags/hoist/fsm"
 	"github.com/hoistflags/hoist/fsm/model"
+	"github.com/hoistflags/hoist/fsm/replay/verdict"
+	"github.com/hoistflags/hoist/internal/format/safetext"
 	"github.com/hoistflags/hoist/internal/leader/guardrule"
-	"github.com/hoistflags/hoist/internal/replay/verdict"
-	"github.com/hoistflags/hoist/rollout/internal/proposal"
-	"github.com/hoistflags/hoist/rollout/internal/safetext"
+	"github.com/hoistflags/hoist/internal/leader/proposal"
 )
 
 // guardRun is the run ID in the metricKey of a guard's metric. The runs of rollouts count from 1.

@@ -4,7 +4,7 @@ import (
 	"time"
 
 	"github.com/hoistflags/hoist/fsm"
-	"github.com/hoistflags/hoist/rollout/internal/proposal"
+	"github.com/hoistflags/hoist/internal/leader/proposal"
 )
 
 // resumeGuards starts the guards again whose write reaches users now that an override has ended. It returns when to try again.

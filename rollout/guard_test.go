@@ -14,6 +14,7 @@ import (
 
 	"github.com/hoistflags/hoist/fsm"
 	"github.com/hoistflags/hoist/fsm/model"
+	"github.com/hoistflags/hoist/internal/notify"
 	"github.com/hoistflags/hoist/rollout"
 )
 
@@ -92,7 +93,7 @@ func TestGuard_EndsOnTimeAndNotifiesOnce(t *testing.T) {
 		"guard.reverted":                   constantProvider(0.5),
 	} {
 		withSubscriber(t, func(w *world, c *subscriber) {
-			c.subscribeTo(func(e *rollout.Event) bool { return model.MatchKey("guard.*", e.Type) })
+			c.subscribeTo(func(e *notify.Event) bool { return model.MatchKey("guard.*", e.Type) })
 			for _, notify := range [][]string{nil, {"webhook:news"}} { // the template may name a receiver that also subscribes
 				w.setMetricProvider(constantProvider(0))
 				w.guardAllWritesForOneMinute(notify...)
@@ -375,7 +376,7 @@ func TestGuard_NewLeaderCountsIntervalFromCommit(t *testing.T) {
 }
 
 func TestGuard_QueuesNothingWithoutSubscriber(t *testing.T) {
-	withObservedController(t, fsm.StateVersion, &subscriber{wants: func(*rollout.Event) bool { return false }}, func(w *observedWorld) {
+	withObservedController(t, fsm.StateVersion, &subscriber{wants: func(*notify.Event) bool { return false }}, func(w *observedWorld) {
 		w.writeGuardedBy("errors")
 		w.advanceTime(2 * time.Second)
 		for _, c := range proposedCommands[fsm.EnqueueNotifications](w) {

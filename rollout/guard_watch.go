@@ -9,11 +9,11 @@ import (
 
 	"github.com/hoistflags/hoist/fsm"
 	"github.com/hoistflags/hoist/fsm/model"
+	"github.com/hoistflags/hoist/fsm/replay/stateversion"
+	"github.com/hoistflags/hoist/internal/format/safetext"
 	"github.com/hoistflags/hoist/internal/leader/guardrule"
-	"github.com/hoistflags/hoist/internal/replay/stateversion"
-	"github.com/hoistflags/hoist/rollout/internal/notify"
-	"github.com/hoistflags/hoist/rollout/internal/proposal"
-	"github.com/hoistflags/hoist/rollout/internal/safetext"
+	"github.com/hoistflags/hoist/internal/leader/proposal"
+	"github.com/hoistflags/hoist/internal/notify"
 )
 
 // Measurements alone do not show whether a write is at fault. This file adds whether users get the write, and stores that

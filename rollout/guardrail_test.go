@@ -10,7 +10,7 @@ import (
 
 	"github.com/hoistflags/hoist/fsm"
 	"github.com/hoistflags/hoist/fsm/model"
-	"github.com/hoistflags/hoist/rollout"
+	"github.com/hoistflags/hoist/internal/notify"
 )
 
 func TestGuardrail_NotifiesAndPausesOnce(t *testing.T) {
@@ -49,10 +49,10 @@ func TestGuardrail_NotifiesAndPausesOnce(t *testing.T) {
 				require.Empty(t, record("sales", 1, true), "the primary metric is not a guardrail")
 				require.Empty(t, record("errors", 1, false))
 				require.Equal(t, []string{"experiment.guardrail_failed"}, record("errors", 2, true))
-				var storeChanged rollout.ChangeNotification
+				var storeChanged notify.ChangeNotification
 				require.NoError(t, json.Unmarshal(c.received[len(c.received)-1].Data, &storeChanged))
 				require.Equal(t, "critical", storeChanged.Severity)
-				require.Equal(t, rollout.NotifiedChange{
+				require.Equal(t, notify.NotifiedChange{
 					Type: "experiment.guardrail_failed", Subject: "experiment/x",
 					Reason: `guardrail "errors" is significantly worse with "on"`,
 				}, storeChanged.Changes[0])
@@ -64,7 +64,7 @@ func TestGuardrail_NotifiesAndPausesOnce(t *testing.T) {
 			})
 		})
 	}
-	require.True(t, rollout.KnownEvent("experiment.guardrail_failed"))
+	require.True(t, notify.KnownEvent("experiment.guardrail_failed"))
 }
 
 func TestShipNotifications_NameEveryBlocker(t *testing.T) {

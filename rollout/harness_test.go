@@ -15,6 +15,7 @@ import (
 	"github.com/hoistflags/hoist/fsm"
 	"github.com/hoistflags/hoist/fsm/model"
 	"github.com/hoistflags/hoist/internal/admission/changecheck"
+	"github.com/hoistflags/hoist/internal/notify"
 	"github.com/hoistflags/hoist/rollout"
 )
 
@@ -54,7 +55,7 @@ func withController(t *testing.T, test func(w *world)) {
 }
 
 // withNotifier is like withController, with a Notifier.
-func withNotifier(t *testing.T, m rollout.Notifier, test func(w *world)) {
+func withNotifier(t *testing.T, m notify.Notifier, test func(w *world)) {
 	t.Helper()
 	synctest.Test(t, func(t *testing.T) {
 		w := newWorld(t, m)
@@ -63,10 +64,10 @@ func withNotifier(t *testing.T, m rollout.Notifier, test func(w *world)) {
 	})
 }
 
-func newWorld(t *testing.T, m rollout.Notifier) *world { return newWorldAt(t, m, fsm.StateVersion) }
+func newWorld(t *testing.T, m notify.Notifier) *world { return newWorldAt(t, m, fsm.StateVersion) }
 
 // newWorldAt returns a world whose cluster runs the rules of a state version.
-func newWorldAt(t *testing.T, m rollout.Notifier, version int) *world {
+func newWorldAt(t *testing.T, m notify.Notifier, version int) *world {
 	w := &world{t: t, store: fsm.NewStore(), term: 1, changed: make(chan struct{}), done: make(chan struct{})}
 	w.startTermClock()
 	w.provider = func(rollout.Query) (rollout.Response, error) { return rollout.Response{Value: []float64{0}}, nil }
@@ -74,9 +75,9 @@ func newWorldAt(t *testing.T, m rollout.Notifier, version int) *world {
 	w.mustApplyAsSystem(fsm.RaiseVersion{Version: version})
 	ctx, cancel := context.WithCancel(context.Background())
 	w.cancel = cancel
-	audience, _ := m.(rollout.Audience)
+	audience, _ := m.(notify.Audience)
 	w.controller = &rollout.Controller{
-		Store: w.store, Cluster: w, Clients: w, Messenger: m, Audience: audience, Sources: rollout.Sources{Prometheus: w, Web: w},
+		Store: w.store, Cluster: w, Clients: w, Notifier: m, Audience: audience, Sources: rollout.Sources{Prometheus: w, Web: w},
 	}
 	go func() { defer close(w.done); _ = w.controller.Run(ctx) }()
 	return w

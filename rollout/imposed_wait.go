@@ -7,8 +7,8 @@ import (
 
 	"github.com/hoistflags/hoist/fsm/model"
 	"github.com/hoistflags/hoist/internal/format/reasons"
+	"github.com/hoistflags/hoist/internal/format/safetext"
 	"github.com/hoistflags/hoist/internal/leader/querywindow"
-	"github.com/hoistflags/hoist/rollout/internal/safetext"
 )
 
 // imposedWait is a time during which hoist itself may withhold the verdict of a metric. It is no lack of progress.

@@ -12,12 +12,12 @@ import (
 	"strings"
 	"time"
 
+	"github.com/hoistflags/hoist/fsm/definitions/pageerrors"
 	"github.com/hoistflags/hoist/fsm/model"
-	"github.com/hoistflags/hoist/internal/definitions/pageerrors"
 	"github.com/hoistflags/hoist/internal/format/reasons"
+	"github.com/hoistflags/hoist/internal/format/safetext"
 	"github.com/hoistflags/hoist/internal/leader/querywindow"
 	"github.com/hoistflags/hoist/rollout/internal/condition"
-	"github.com/hoistflags/hoist/rollout/internal/safetext"
 )
 
 // Source is the client of one kind of metric provider.

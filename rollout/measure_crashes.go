@@ -6,8 +6,8 @@ import (
 
 	"github.com/hoistflags/hoist/fsm/model"
 	"github.com/hoistflags/hoist/internal/format/reasons"
+	"github.com/hoistflags/hoist/internal/format/safetext"
 	"github.com/hoistflags/hoist/internal/leader/requesthealth"
-	"github.com/hoistflags/hoist/rollout/internal/safetext"
 )
 
 // withholdDuringCrashes keeps a metric from SDKs from passing while an application keeps crashing, because a process cannot report the

@@ -6,14 +6,14 @@ import (
 	"strconv"
 	"time"
 
+	"github.com/hoistflags/hoist/fsm/definitions/pageerrors"
 	"github.com/hoistflags/hoist/fsm/model"
-	"github.com/hoistflags/hoist/internal/definitions/pageerrors"
-	"github.com/hoistflags/hoist/internal/replay/stateversion"
-	"github.com/hoistflags/hoist/rollout/experiment"
+	"github.com/hoistflags/hoist/fsm/replay/stateversion"
+	"github.com/hoistflags/hoist/internal/experiment"
+	"github.com/hoistflags/hoist/internal/experiment/outcomes"
+	"github.com/hoistflags/hoist/internal/experiment/sequential"
+	"github.com/hoistflags/hoist/internal/format/safetext"
 	"github.com/hoistflags/hoist/rollout/internal/condition"
-	"github.com/hoistflags/hoist/rollout/internal/safetext"
-	"github.com/hoistflags/hoist/rollout/internal/sequential"
-	"github.com/hoistflags/hoist/rollout/outcomes"
 )
 
 // maxOutcomesDetail is the size in bytes of the detail of an outcomes measurement, which holds reasons, remedies and the intake.

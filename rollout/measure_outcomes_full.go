@@ -7,9 +7,9 @@ import (
 	"time"
 
 	"github.com/hoistflags/hoist/fsm/model"
+	"github.com/hoistflags/hoist/fsm/replay/rolloutrule"
+	"github.com/hoistflags/hoist/internal/experiment/sequential"
 	"github.com/hoistflags/hoist/internal/format/reasons"
-	"github.com/hoistflags/hoist/internal/replay/rolloutrule"
-	"github.com/hoistflags/hoist/rollout/internal/sequential"
 )
 
 // At 100 % an outcomes metric has no control group, so it is compared with the stable variant at the last lower weight. Those users were

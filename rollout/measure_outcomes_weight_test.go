@@ -12,9 +12,10 @@ import (
 	"github.com/hoistflags/hoist/evaluator"
 	"github.com/hoistflags/hoist/fsm"
 	"github.com/hoistflags/hoist/fsm/model"
+	"github.com/hoistflags/hoist/fsm/replay/stateversion"
+	"github.com/hoistflags/hoist/internal/experiment/collector"
 	"github.com/hoistflags/hoist/internal/explain/sentence"
 	"github.com/hoistflags/hoist/rollout"
-	"github.com/hoistflags/hoist/rollout/collector"
 )
 
 func requireReplays(t *testing.T, r *model.Rollout) {
@@ -150,7 +151,7 @@ func TestGuardedRollout_OutcomesOfOtherUsersDoNotHoldLaterWeights(t *testing.T) 
 
 // An SDK reports 500 returning users and a trickle of new ones. From 50 % on, the candidate may fail for the returning users only.
 func TestGuardedRollout_CountsReturningUsers(t *testing.T) {
-	const v5, v6 = model.VersionWeightTests, model.VersionExposureLabels
+	const v5, v6 = stateversion.WeightTests, stateversion.ExposureLabels
 	for name, c := range map[string]struct {
 		version   int
 		window    model.Duration

@@ -6,14 +6,14 @@ import (
 	"strconv"
 	"time"
 
+	"github.com/hoistflags/hoist/evaluator/message"
+	"github.com/hoistflags/hoist/fsm/definitions/pageerrors"
 	"github.com/hoistflags/hoist/fsm/model"
-	"github.com/hoistflags/hoist/internal/definitions/pageerrors"
+	"github.com/hoistflags/hoist/internal/experiment/sequential"
 	"github.com/hoistflags/hoist/internal/format/metrictable"
+	"github.com/hoistflags/hoist/internal/format/safetext"
 	"github.com/hoistflags/hoist/internal/leader/builtinplan"
 	"github.com/hoistflags/hoist/internal/leader/requesthealth"
-	"github.com/hoistflags/hoist/internal/replay/message"
-	"github.com/hoistflags/hoist/rollout/internal/safetext"
-	"github.com/hoistflags/hoist/rollout/internal/sequential"
 )
 
 // The waits of the metric of page errors that need an operator.

@@ -11,10 +11,10 @@ import (
 	"github.com/hoistflags/hoist/evaluator"
 	"github.com/hoistflags/hoist/fsm"
 	"github.com/hoistflags/hoist/fsm/model"
+	"github.com/hoistflags/hoist/fsm/replay/stateversion"
+	"github.com/hoistflags/hoist/internal/experiment/collector"
 	"github.com/hoistflags/hoist/internal/explain/sentence"
 	"github.com/hoistflags/hoist/internal/leader/builtinplan"
-	"github.com/hoistflags/hoist/internal/replay/stateversion"
-	"github.com/hoistflags/hoist/rollout/collector"
 )
 
 // startPageRollout starts the built-in plan with page errors for the flag checkout.

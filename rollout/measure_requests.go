@@ -8,9 +8,9 @@ import (
 	"time"
 
 	"github.com/hoistflags/hoist/fsm/model"
+	"github.com/hoistflags/hoist/internal/format/safetext"
 	"github.com/hoistflags/hoist/internal/leader/builtinplan"
 	"github.com/hoistflags/hoist/internal/leader/requesthealth"
-	"github.com/hoistflags/hoist/rollout/internal/safetext"
 )
 
 // requestHealthReader is implemented by Clients that collect the request counts and the crashes of SDKs.

@@ -7,9 +7,9 @@ import (
 	"time"
 
 	"github.com/hoistflags/hoist/fsm/model"
+	"github.com/hoistflags/hoist/internal/format/safetext"
 	"github.com/hoistflags/hoist/internal/leader/guardrule"
 	"github.com/hoistflags/hoist/internal/leader/querywindow"
-	"github.com/hoistflags/hoist/rollout/internal/safetext"
 )
 
 // A query still sees the errors of the previous attempt for as long as its window reaches back to them. That attempt belongs to the same

@@ -13,7 +13,7 @@ import (
 	"github.com/hoistflags/hoist/fsm"
 	"github.com/hoistflags/hoist/fsm/model"
 	"github.com/hoistflags/hoist/rollout"
-	"github.com/hoistflags/hoist/rollout/prometheus"
+	"github.com/hoistflags/hoist/rollout/provider/prometheus"
 )
 
 // seriesByVariant is a source whose results are written as "a=0.1 b=NaN", where a and b are routes.

@@ -7,7 +7,7 @@ import (
 
 	"github.com/hoistflags/hoist/fsm"
 	"github.com/hoistflags/hoist/fsm/model"
-	"github.com/hoistflags/hoist/rollout/internal/notify"
+	"github.com/hoistflags/hoist/internal/notify"
 )
 
 func TestNotification_FailedChangeCarriesTheErrorMessage(t *testing.T) {

@@ -14,6 +14,7 @@ import (
 
 	"github.com/hoistflags/hoist/fsm"
 	"github.com/hoistflags/hoist/fsm/model"
+	"github.com/hoistflags/hoist/internal/notify"
 	"github.com/hoistflags/hoist/rollout"
 )
 
@@ -182,7 +183,7 @@ func TestOutbox_DropsRejectedNotification(t *testing.T) {
 	withReceiver(t, func(w *world, b *fakeReceiver) {
 		b.respondWith(func(n *fsm.Notification) error {
 			if n.Kind == "rollout.holding" {
-				return fmt.Errorf("it answers 422: %w", rollout.ErrRejected)
+				return fmt.Errorf("it answers 422: %w", notify.ErrRejected)
 			}
 			return nil
 		})
@@ -205,7 +206,7 @@ func TestOutbox_DropsQueueOfGoneReceiver(t *testing.T) {
 		w.startRollout(notifyingPlan)
 		w.advanceTime(15 * time.Second)
 		queries := 0
-		b.respondWith(func(*fsm.Notification) error { queries++; return fmt.Errorf("it answers 410: %w", rollout.ErrGone) })
+		b.respondWith(func(*fsm.Notification) error { queries++; return fmt.Errorf("it answers 410: %w", notify.ErrGone) })
 		w.advanceTime(30 * time.Second)
 		r, _ := w.store.State().Receiver("releases")
 		require.Empty(t, r.Waiting())
@@ -228,7 +229,7 @@ func TestOutbox_HonorsRetryAfter(t *testing.T) {
 	for asks, gets := range delays {
 		withReceiver(t, func(w *world, b *fakeReceiver) {
 			b.respondWith(func(*fsm.Notification) error {
-				return &rollout.RetryAfterError{For: asks, Err: errors.New("it answers 503")}
+				return &notify.RetryAfterError{For: asks, Err: errors.New("it answers 503")}
 			})
 			w.createFlagServingOff("f")
 			w.startRollout(notifyingPlan)

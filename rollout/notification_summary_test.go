@@ -14,12 +14,13 @@ import (
 	"github.com/hoistflags/hoist/fsm/model"
 	"github.com/hoistflags/hoist/internal/explain/effect"
 	"github.com/hoistflags/hoist/internal/explain/sentence"
+	"github.com/hoistflags/hoist/internal/notify"
 	"github.com/hoistflags/hoist/rollout"
 )
 
 type notificationData struct {
 	FollowUp bool
-	rollout.ChangeNotification
+	notify.ChangeNotification
 	URL   string
 	Rows  []effect.Row
 	Notes []string

@@ -17,7 +17,7 @@ import (
 	"github.com/hoistflags/hoist/evaluator"
 	"github.com/hoistflags/hoist/fsm"
 	"github.com/hoistflags/hoist/fsm/model"
-	"github.com/hoistflags/hoist/rollout"
+	"github.com/hoistflags/hoist/internal/notify"
 )
 
 // fakeTargetReceiver is a fake messenger for notification targets. A target's stored URL selects the behaviour of its receiver.
@@ -209,7 +209,7 @@ func TestTargets_RecordAttemptsAndRetryAfterRepair(t *testing.T) {
 		require.Equal(t, "connection refused", w.deliveries("chat")[0].Error, "an edit ends the backoff")
 
 		b.respondWith(func(*fsm.Notification) error {
-			return &rollout.RetryAfterError{For: time.Hour, Err: errors.New("busy")}
+			return &notify.RetryAfterError{For: time.Hour, Err: errors.New("busy")}
 		})
 		w.advanceTime(time.Minute)
 		b.respondWith(nil)
@@ -296,7 +296,7 @@ func TestTargets_EditJustBeforeRetryResetsBackoff(t *testing.T) {
 	withTargets(t, func(w *world, b *fakeTargetReceiver) {
 		w.addSlackTargetWithBehavior("default/chat", "ok", fsm.NotificationSettings{Events: []string{"flag.*"}})
 		b.respondWith(func(*fsm.Notification) error {
-			return &rollout.RetryAfterError{For: time.Hour, Err: errors.New("busy")}
+			return &notify.RetryAfterError{For: time.Hour, Err: errors.New("busy")}
 		})
 		w.createFlagServingOff("f")
 		w.advanceTime(8*time.Hour + 30*time.Minute) // the backoff is at its maximum
@@ -332,7 +332,7 @@ func TestTargets_EditResetsBackoff(t *testing.T) {
 	withTargets(t, func(w *world, b *fakeTargetReceiver) {
 		w.addSlackTargetWithBehavior("default/chat", "ok", fsm.NotificationSettings{Events: []string{"flag.*"}})
 		b.respondWith(func(*fsm.Notification) error {
-			return &rollout.RetryAfterError{For: time.Hour, Err: errors.New("busy")}
+			return &notify.RetryAfterError{For: time.Hour, Err: errors.New("busy")}
 		})
 		w.createFlagServingOff("f")
 		w.advanceTime(8*time.Hour + 30*time.Minute) // the backoff is at its maximum, and the next attempt is far away
@@ -353,7 +353,7 @@ type teamAudience struct {
 
 func (a *teamAudience) Listens() bool { return true }
 
-func (a *teamAudience) Listeners(e *rollout.Event) []string {
+func (a *teamAudience) Listeners(e *notify.Event) []string {
 	return slices.DeleteFunc(slices.Clone(a.teams), func(team string) bool {
 		return e.Type != "flag.killed" || e.Subject != "flag/"+team && !strings.HasPrefix(e.Subject, "flag/shared")
 	})
@@ -391,7 +391,7 @@ func TestNotifier_LargeWriteReachesEveryReceiverAtOnce(t *testing.T) {
 			for queue, listed := range map[string]int{"default/" + team: 20, team: 1} {
 				got := audience.takeNotifications(queue)
 				require.Len(t, got, 1, queue)
-				var data rollout.ChangeNotification
+				var data notify.ChangeNotification
 				require.NoError(t, json.Unmarshal(got[0].Data, &data))
 				assert.Equal(t, []int{20, listed}, []int{data.Count, len(data.Changes)}, queue)
 			}
@@ -482,7 +482,7 @@ func TestTargets_NotificationAboveEntrySizeIsShortened(t *testing.T) {
 		require.Equal(t, "flag.killed", b.takeKinds("default/flags"))
 		got := b.takeNotifications("default/all")
 		require.Len(t, got, 2)
-		var data rollout.ChangeNotification
+		var data notify.ChangeNotification
 		require.NoError(t, json.Unmarshal(got[0].Data, &data))
 		require.Equal(t, []int{20, 1}, []int{data.Count, len(data.Changes)})
 		require.Contains(t, data.Changes[0].Reason, "not safe to ship")

@@ -13,7 +13,7 @@ import (
 	"github.com/hoistflags/hoist/evaluator"
 	"github.com/hoistflags/hoist/fsm"
 	"github.com/hoistflags/hoist/fsm/model"
-	"github.com/hoistflags/hoist/rollout"
+	"github.com/hoistflags/hoist/internal/notify"
 )
 
 func TestKnownEvent_MatchesOnlyEventTypes(t *testing.T) {
@@ -21,7 +21,7 @@ func TestKnownEvent_MatchesOnlyEventTypes(t *testing.T) {
 		"flag.killed": true, "flag.created": true, "*.frozen": true, "promotion.executed": true, "rollout.*": true,
 		"": false, "flag.kill": false, "outbox.*": false, "batch.*": false, "session.*": false,
 	} {
-		assert.Equal(t, want, rollout.KnownEvent(pattern), pattern)
+		assert.Equal(t, want, notify.KnownEvent(pattern), pattern)
 	}
 }
 
@@ -73,12 +73,12 @@ func TestNotifier_EventTypesOfWrites(t *testing.T) {
 			withSubscriber(t, func(w *world, s *subscriber) {
 				w.createFlagServingOff("f")
 				w.advanceTime(2 * time.Second)
-				s.subscribeTo(func(e *rollout.Event) bool { return model.MatchKey(c.subscription, e.Type) })
+				s.subscribeTo(func(e *notify.Event) bool { return model.MatchKey(c.subscription, e.Type) })
 				w.whileStopped(func() { c.write(w) })
 				w.advanceTime(4 * time.Second)
 				var types []string
 				for _, n := range s.received[1:] {
-					var data rollout.ChangeNotification
+					var data notify.ChangeNotification
 					require.NoError(t, json.Unmarshal(n.Data, &data))
 					for _, change := range data.Changes {
 						types = append(types, change.Type)
@@ -92,7 +92,7 @@ func TestNotifier_EventTypesOfWrites(t *testing.T) {
 
 func TestNotifier_KillIsNoChangeEvenIfHistoryIsLost(t *testing.T) {
 	withSubscriber(t, func(w *world, c *subscriber) {
-		c.subscribeTo(func(e *rollout.Event) bool { return e.Type == "flag.changed" })
+		c.subscribeTo(func(e *notify.Event) bool { return e.Type == "flag.changed" })
 		var kill fsm.Receipt
 		w.whileStopped(func() {
 			w.createFlagServingOff("f")

@@ -16,7 +16,7 @@ import (
 	"github.com/hoistflags/hoist/fsm"
 	"github.com/hoistflags/hoist/fsm/model"
 	"github.com/hoistflags/hoist/internal/explain/effect"
-	"github.com/hoistflags/hoist/rollout"
+	"github.com/hoistflags/hoist/internal/notify"
 )
 
 func putBooleanCommand(t *testing.T, key, more string) fsm.PutFlag {
@@ -32,7 +32,7 @@ func TestNotifier_OneWriteMatchesEachOfItsEventTypes(t *testing.T) {
 		withSubscriber(t, func(w *world, c *subscriber) {
 			w.mustApply(putBooleanCommand(t, "f", `,"enabled":true`))
 			w.advanceTime(2 * time.Second)
-			c.subscribeTo(func(e *rollout.Event) bool { return e.Type == kind })
+			c.subscribeTo(func(e *notify.Event) bool { return e.Type == kind })
 			w.mustApply(putBooleanCommand(t, "f", `,"archived":true,"description":"over"`))
 			w.advanceTime(2 * time.Second)
 			got := c.newestNotification(t, kind)
@@ -142,7 +142,7 @@ func TestNotifier_LimitsEffectToReceiversPart(t *testing.T) {
 		w.mustApply(putBooleanCommand(t, "theirs", `,"owner":"ads"`+rules))
 		w.addSlackTargetWithBehavior(dev.Tenant+"/web", "ok", fsm.NotificationSettings{Owners: []string{"web"}})
 		w.advanceTime(2 * time.Second)
-		c.subscribeTo(func(e *rollout.Event) bool { return strings.Join(e.Tags(), "") == "web" })
+		c.subscribeTo(func(e *notify.Event) bool { return strings.Join(e.Tags(), "") == "web" })
 		w.mustApply(fsm.Batch{
 			Scope: dev, Commands: []fsm.Command{
 				fsm.PutSegment{Scope: dev, Segment: &evaluator.Segment{Key: "vip", Owner: "sales", Include: []string{"ann"}}},
@@ -167,10 +167,10 @@ func TestNotifier_LimitsEffectToReceiversPart(t *testing.T) {
 // stallingAudience is a subscriber to all events that calls a function before it decides on an event.
 type stallingAudience struct {
 	subscriber
-	before func(e *rollout.Event)
+	before func(e *notify.Event)
 }
 
-func (a *stallingAudience) Listeners(e *rollout.Event) []string {
+func (a *stallingAudience) Listeners(e *notify.Event) []string {
 	a.before(e)
 	return a.subscriber.Listeners(e)
 }
@@ -192,7 +192,7 @@ func TestNotifier_SendsNotificationWithoutEffectThatFailsOrTakesTooLong(t *testi
 	} {
 		t.Run(name, func(t *testing.T) {
 			var armed, examined atomic.Bool
-			audience := &stallingAudience{subscriber: subscriber{wants: allEvents}, before: func(e *rollout.Event) {
+			audience := &stallingAudience{subscriber: subscriber{wants: allEvents}, before: func(e *notify.Event) {
 				examined.CompareAndSwap(false, e.Subject == "flag/dependent")
 				if e.Subject == c.subject && armed.Swap(false) {
 					c.stall()
@@ -245,7 +245,7 @@ func TestNotifier_StatesEffectOfRequestThatHasChangedSince(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			withSubscriber(t, func(w *world, s *subscriber) {
-				s.subscribeTo(func(e *rollout.Event) bool { return c.want[e.Type] != "" })
+				s.subscribeTo(func(e *notify.Event) bool { return c.want[e.Type] != "" })
 				w.whileStopped(func() { c.writes(w, w.openPromotionOfF()) })
 				w.advanceTime(2 * time.Second)
 				for kind, want := range c.want {
@@ -268,7 +268,7 @@ func TestNotifier_DoesNotClaimThatHiddenFlagsAreUnaffected(t *testing.T) {
 		w.mustApply(putBooleanCommand(t, "ours", `,"tags":["web"]`))
 		w.mustApply(putBooleanCommand(t, "theirs", ""))
 		w.advanceTime(2 * time.Second)
-		c.subscribeTo(func(e *rollout.Event) bool { return slices.Contains(e.Tags(), "web") })
+		c.subscribeTo(func(e *notify.Event) bool { return slices.Contains(e.Tags(), "web") })
 		w.mustApply(fsm.Batch{Scope: dev, Commands: []fsm.Command{
 			putBooleanCommand(t, "ours", `,"tags":["web"],"name":"Ours"`), putBooleanCommand(t, "theirs", `,"enabled":true`),
 		}})
@@ -329,7 +329,7 @@ func TestNotifier_DiffCoversSubscribedChangesWithDeletionsLast(t *testing.T) {
 			w.mustApply(putBooleanCommand(t, "a", ""))
 			w.mustApply(putBooleanCommand(t, "z", ""))
 			w.advanceTime(2 * time.Second)
-			c.subscribeTo(func(e *rollout.Event) bool { return model.MatchKey(subscription, e.Type) })
+			c.subscribeTo(func(e *notify.Event) bool { return model.MatchKey(subscription, e.Type) })
 			w.mustApply(fsm.Batch{Scope: dev, Commands: []fsm.Command{
 				fsm.DeleteFlag{Scope: dev, Key: "a"}, fsm.SetEnabled{Scope: dev, Key: "z", Enabled: true},
 			}})
@@ -384,7 +384,7 @@ func TestNotifier_SegmentLacksTagsOfFlagWithSameKey(t *testing.T) {
 		w.mustApply(fsm.PutSegment{Scope: dev, Segment: &evaluator.Segment{Key: "ours"}})
 		w.mustApply(putBooleanCommand(t, "ours", `,"tags":["web"]`))
 		w.advanceTime(2 * time.Second)
-		c.subscribeTo(func(e *rollout.Event) bool { return !slices.Contains(e.Tags(), "web") })
+		c.subscribeTo(func(e *notify.Event) bool { return !slices.Contains(e.Tags(), "web") })
 		w.mustApply(fsm.OpenChange{Scope: dev, Title: "Pilot", Commands: []fsm.Command{
 			fsm.PutSegment{Scope: dev, Segment: &evaluator.Segment{Key: "ours", Include: []string{"user-1"}}},
 			putBooleanCommand(t, "ours", `,"tags":["web"],"enabled":true`),

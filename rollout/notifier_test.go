@@ -15,13 +15,13 @@ import (
 	"github.com/hoistflags/hoist/fsm"
 	"github.com/hoistflags/hoist/fsm/model"
 	"github.com/hoistflags/hoist/internal/explain/effect"
-	"github.com/hoistflags/hoist/rollout"
+	"github.com/hoistflags/hoist/internal/notify"
 )
 
 // subscriber is an inbox with one receiver, named news, that subscribes to the events that wants selects.
 type subscriber struct {
 	fakeReceiver
-	wants func(e *rollout.Event) bool // nil: no events
+	wants func(e *notify.Event) bool // nil: no events
 }
 
 func (s *subscriber) Listens() bool {
@@ -30,7 +30,7 @@ func (s *subscriber) Listens() bool {
 	return s.wants != nil
 }
 
-func (s *subscriber) Listeners(e *rollout.Event) []string {
+func (s *subscriber) Listeners(e *notify.Event) []string {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if s.wants != nil && s.wants(e) {
@@ -39,13 +39,13 @@ func (s *subscriber) Listeners(e *rollout.Event) []string {
 	return nil
 }
 
-func (s *subscriber) subscribeTo(f func(e *rollout.Event) bool) {
+func (s *subscriber) subscribeTo(f func(e *notify.Event) bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.wants = f
 }
 
-func allEvents(*rollout.Event) bool { return true }
+func allEvents(*notify.Event) bool { return true }
 
 func withSubscriber(t *testing.T, test func(w *world, c *subscriber)) {
 	t.Helper()
@@ -116,7 +116,7 @@ func TestNotifier_OneNotificationPerWrite(t *testing.T) {
 		w.advanceTime(2 * time.Second)
 		kinds, _ := c.receivedKindsAndDuplicates()
 		require.Equal(t, []string{"changes"}, kinds)
-		var data rollout.ChangeNotification
+		var data notify.ChangeNotification
 		require.NoError(t, json.Unmarshal(c.received[0].Data, &data))
 		require.Equal(t, 50, data.Count)
 		require.Len(t, data.Changes, 20)
@@ -127,7 +127,7 @@ func TestNotifier_OneNotificationPerWrite(t *testing.T) {
 func TestNotifier_WriteToSeveralTenantsNotifiesEachOfItsOwnChanges(t *testing.T) {
 	withSubscriber(t, func(w *world, c *subscriber) {
 		w.mustApply(fsm.CreateTenant{Tenant: "acme"})
-		c.subscribeTo(func(e *rollout.Event) bool { return strings.HasPrefix(e.Subject, "token/") })
+		c.subscribeTo(func(e *notify.Event) bool { return strings.HasPrefix(e.Subject, "token/") })
 		binding := func(id, tenant string) fsm.WorkloadBinding {
 			return fsm.WorkloadBinding{ID: id, Tenant: tenant, Name: "deploy", Issuer: "https://ci.example.com", Role: model.RoleEditor}
 		}
@@ -199,11 +199,11 @@ func TestNotifier_ResumesAfterRestore(t *testing.T) {
 
 // A subscriber to rollout events gets the notifications that a plan would send, and only once if the plan also names it.
 func TestNotifier_SendsRolloutEventsOnce(t *testing.T) {
-	for notify, times := range map[string]int{"": 1, "\nnotify: [webhook:news]\n": 1} {
+	for notifyField, times := range map[string]int{"": 1, "\nnotify: [webhook:news]\n": 1} {
 		withSubscriber(t, func(w *world, c *subscriber) {
 			w.createFlagServingOff("f")
-			c.subscribeTo(func(e *rollout.Event) bool { return strings.HasPrefix(e.Type, "rollout.") })
-			w.startRollout(strings.Replace(notifyingPlan, "notify: [webhook:releases]", "", 1) + notify)
+			c.subscribeTo(func(e *notify.Event) bool { return strings.HasPrefix(e.Type, "rollout.") })
+			w.startRollout(strings.Replace(notifyingPlan, "notify: [webhook:releases]", "", 1) + notifyField)
 			w.advanceTime(time.Minute)
 			kinds, _ := c.receivedKindsAndDuplicates()
 			kinds = slices.DeleteFunc(kinds, func(k string) bool { return !strings.HasPrefix(k, "rollout.") })
@@ -240,7 +240,7 @@ func TestNotifier_WritesNothingWithoutSubscribers(t *testing.T) {
 // A new receiver gets no old events, although a new leader starts at the stored audit cursor.
 func TestNotifier_NewReceiverGetsOnlyNewEvents(t *testing.T) {
 	withSubscriber(t, func(w *world, c *subscriber) {
-		c.subscribeTo(func(*rollout.Event) bool { return false })
+		c.subscribeTo(func(*notify.Event) bool { return false })
 		before := w.store.State().Index()
 		for i := range 600 {
 			w.createFlagServingOff(fmt.Sprint("old", i))
@@ -264,7 +264,7 @@ func TestNotifier_NewReceiverGetsOnlyNewEvents(t *testing.T) {
 
 func TestNotifier_OnlyFlagEventsHaveTags(t *testing.T) {
 	withSubscriber(t, func(w *world, c *subscriber) {
-		c.subscribeTo(func(e *rollout.Event) bool { return slices.Contains(e.Tags(), "payments") })
+		c.subscribeTo(func(e *notify.Event) bool { return slices.Contains(e.Tags(), "payments") })
 		for _, tags := range []string{`[]`, `["payments"]`} {
 			f, err := evaluator.DecodeFlag(
 				[]byte(`{"key":"f` + fmt.Sprint(len(tags)) +
@@ -317,7 +317,7 @@ func TestNotifier_KillDoesNotWaitBehindBacklog(t *testing.T) {
 }
 
 func TestNotifier_ReportsEventsThatLeftAuditLog(t *testing.T) {
-	c := &subscriber{wants: func(e *rollout.Event) bool { return e.Subject == "segment/s" }}
+	c := &subscriber{wants: func(e *notify.Event) bool { return e.Subject == "segment/s" }}
 	withObservedController(t, fsm.StateVersion, c, func(w *observedWorld) {
 		w.whileStopped(func() {
 			for batch := range 9 {
@@ -373,7 +373,7 @@ func TestNotifier_SkipsRolloutsAndGuardsOfDeletedEnvironment(t *testing.T) {
 
 func TestNotifier_RolloutsAndGuardsHaveTagsOfTheirFlags(t *testing.T) {
 	withSubscriber(t, func(w *world, c *subscriber) {
-		c.subscribeTo(func(e *rollout.Event) bool {
+		c.subscribeTo(func(e *notify.Event) bool {
 			return slices.Contains(e.Tags(), "payments") && !strings.HasPrefix(e.Type, "flag.")
 		})
 		w.guardAllWritesForOneMinute()

@@ -2,9 +2,9 @@ package rollout
 
 import (
 	"github.com/hoistflags/hoist/evaluator"
-	"github.com/hoistflags/hoist/fsm/manifest"
 	"github.com/hoistflags/hoist/fsm/model"
 	"github.com/hoistflags/hoist/internal/format/planfile"
+	"github.com/hoistflags/hoist/internal/manifest"
 )
 
 // ParsePlan parses a plan in YAML or JSON, rejects unknown fields, and runs Check. Errors are evaluator.Problems, each with the path of its

@@ -12,9 +12,9 @@ import (
 	"github.com/hoistflags/hoist/fsm"
 	"github.com/hoistflags/hoist/fsm/model"
 	"github.com/hoistflags/hoist/internal/admission/quota"
+	"github.com/hoistflags/hoist/internal/leader/proposal"
 	"github.com/hoistflags/hoist/internal/schedules/calendar"
 	"github.com/hoistflags/hoist/internal/schedules/due"
-	"github.com/hoistflags/hoist/rollout/internal/proposal"
 )
 
 // dueScheduleOf returns the next run of a running schedule.

@@ -11,11 +11,11 @@ import (
 
 	"github.com/stretchr/testify/assert"
 
+	"github.com/hoistflags/hoist/fsm/definitions/pageerrors"
 	"github.com/hoistflags/hoist/fsm/model"
-	"github.com/hoistflags/hoist/internal/definitions/pageerrors"
+	"github.com/hoistflags/hoist/internal/experiment"
+	"github.com/hoistflags/hoist/internal/experiment/sequential"
 	"github.com/hoistflags/hoist/rollout"
-	"github.com/hoistflags/hoist/rollout/experiment"
-	"github.com/hoistflags/hoist/rollout/internal/sequential"
 )
 
 var runs = flag.Int("runs", 0, "rollouts for each cell of the simulation; 0 runs a few")

@@ -8,13 +8,14 @@ import (
 
 	"github.com/hoistflags/hoist/fsm/model"
 	"github.com/hoistflags/hoist/internal/format/reasons"
+	"github.com/hoistflags/hoist/internal/format/safetext"
+	"github.com/hoistflags/hoist/internal/notify"
 	"github.com/hoistflags/hoist/rollout/internal/outage"
-	"github.com/hoistflags/hoist/rollout/internal/safetext"
 )
 
 // errorDetail returns the detail of a measurement whose query failed. context precedes the error.
 func errorDetail(context string, err error) string {
-	if busy, ok := errors.AsType[*RetryAfterError](err); ok {
+	if busy, ok := errors.AsType[*notify.RetryAfterError](err); ok {
 		return safetext.Clip(fmt.Sprintf("%s%sno query is sent for %s, because %v", reasons.Throttled, context, busy.For, busy.Err))
 	}
 	if errors.As(err, new(outage.Error)) {

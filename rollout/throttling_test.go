@@ -14,8 +14,8 @@ import (
 	"github.com/hoistflags/hoist/fsm"
 	"github.com/hoistflags/hoist/fsm/model"
 	"github.com/hoistflags/hoist/rollout"
-	"github.com/hoistflags/hoist/rollout/prometheus"
-	"github.com/hoistflags/hoist/rollout/web"
+	"github.com/hoistflags/hoist/rollout/provider/prometheus"
+	"github.com/hoistflags/hoist/rollout/provider/web"
 )
 
 // throttledSource is a Prometheus that rejects all requests until a time, and then reports no errors.

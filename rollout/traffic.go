@@ -10,10 +10,10 @@ import (
 	"time"
 
 	"github.com/hoistflags/hoist/fsm"
+	"github.com/hoistflags/hoist/fsm/definitions/pageerrors"
 	"github.com/hoistflags/hoist/fsm/model"
-	"github.com/hoistflags/hoist/internal/definitions/pageerrors"
+	"github.com/hoistflags/hoist/internal/leader/proposal"
 	"github.com/hoistflags/hoist/rollout/internal/condition"
-	"github.com/hoistflags/hoist/rollout/internal/proposal"
 )
 
 // minRequests is the default number of requests that a traffic metric needs for a verdict.

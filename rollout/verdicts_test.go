@@ -18,12 +18,13 @@ import (
 
 	"github.com/hoistflags/hoist/fsm"
 	"github.com/hoistflags/hoist/fsm/model"
+	"github.com/hoistflags/hoist/fsm/replay/stateversion"
 	"github.com/hoistflags/hoist/internal/explain/sentence"
 	"github.com/hoistflags/hoist/internal/leader/requesthealth"
-	"github.com/hoistflags/hoist/internal/replay/stateversion"
+	"github.com/hoistflags/hoist/internal/notify"
 	"github.com/hoistflags/hoist/rollout"
-	"github.com/hoistflags/hoist/rollout/prometheus"
-	"github.com/hoistflags/hoist/rollout/web"
+	"github.com/hoistflags/hoist/rollout/provider/prometheus"
+	"github.com/hoistflags/hoist/rollout/provider/web"
 )
 
 // monitoredRelease is a rollout whose error ratios are visible to every metric provider.
@@ -220,7 +221,7 @@ func TestVerdicts_EveryProvider_Long(t *testing.T) {
 					default:
 						require.Equal(t, model.PhaseRolledBack, r.Phase, status)
 					}
-					require.Equal(t, rollout.Critical, rollout.SeverityOf(m.lastNotification()))
+					require.Equal(t, notify.Critical, notify.SeverityOf(m.lastNotification()))
 				})
 			})
 		}

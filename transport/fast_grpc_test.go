@@ -18,10 +18,10 @@ import (
 	"google.golang.org/grpc/status"
 	"google.golang.org/protobuf/proto"
 
+	"github.com/hoistflags/hoist/internal/system/certificate"
 	"github.com/hoistflags/hoist/transport"
 	hoistv1 "github.com/hoistflags/hoist/transport/api/hoist/v1"
 	"github.com/hoistflags/hoist/transport/api/hoist/v1/hoistv1connect"
-	"github.com/hoistflags/hoist/transport/certificate"
 	"github.com/hoistflags/hoist/transport/internal/apitest"
 )
 

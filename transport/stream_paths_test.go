@@ -22,8 +22,8 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/hoistflags/hoist/fsm/model"
+	"github.com/hoistflags/hoist/internal/system/certificate"
 	"github.com/hoistflags/hoist/transport"
-	"github.com/hoistflags/hoist/transport/certificate"
 	"github.com/hoistflags/hoist/transport/internal/apitest"
 )
 

@@ -13,7 +13,7 @@ import (
 	"time"
 
 	"github.com/hoistflags/hoist/bench/internal/harness"
-	"github.com/hoistflags/hoist/cluster/freeport"
+	"github.com/hoistflags/hoist/internal/system/freeport"
 	"github.com/hoistflags/hoist/internal/system/launcher"
 )
 

@@ -33,7 +33,7 @@ type section struct {
 func sections() []section {
 	return []section{
 		{"evaluators", func(string) (string, error) { return evaluators() }},
-		{"verdicts", without("goal", func(string) (string, error) { return simulate("./rollout/internal/sequential", 1000) })},
+		{"verdicts", without("goal", func(string) (string, error) { return simulate("./internal/experiment/sequential", 1000) })},
 		{"requesthealth", func(string) (string, error) { return simulate("./internal/leader/requesthealth", 500) }},
 		{"pageerrors", func(string) (string, error) { return simulate("./rollout", 500) }},
 		{"ofrep", bench("ofrep", "--compare-baseline", "--rounds", "9", "--round", "1s")},

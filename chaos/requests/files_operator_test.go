@@ -7,7 +7,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/hoistflags/hoist/transport/kube/kubetest"
+	"github.com/hoistflags/hoist/internal/system/kube/kubetest"
 )
 
 // flagSetCluster is a Kubernetes API server that knows FlagSets.

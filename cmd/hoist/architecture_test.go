@@ -14,34 +14,16 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-const (
-	thisModule = "github.com/hoistflags/hoist"
-	cliFolder  = "cmd/hoist/internal/cli/"
-)
+const thisModule = "github.com/hoistflags/hoist"
 
-// layers lists the folders of the module from the bottom up. An entry covers its subfolders, except those that have their own entry.
-// A package may import its own entry and the lower layers. Entries of one layer do not import each other.
+// layers lists the top-level folders from the bottom up. A package may import its own folder and the folders of lower layers.
 var layers = [][]string{
-	{"internal/replay", "internal/testsupport", "transport/api", "fsm/zone", "web", "docs", "examples"},
-	{"evaluator"},
-	{"fsm/model"},
-	// These parts of internal/replay use the types of the two layers below.
-	{"internal/replay/drift", "internal/replay/enddate", "internal/replay/renames",
-		"internal/replay/routetarget", "internal/replay/verdict"},
-	{"internal/definitions", "internal/replay/flagrule"},
+	{"evaluator", "web", "docs", "examples"}, // the last three only embed files
 	{"fsm"},
-	{"internal/format", "internal/schedules", "internal/system"},
-	{"internal/explain"},
-	{"internal/leader"},
-	{"internal/admission", "fsm/manifest"},
-	{"internal/explain/recorddiff"}, // it uses fsm/manifest
-	{"cluster", "rollout", "transport"},
-	{"cmd/hoist/internal", "chaos", "sdk", "transport/kube/kubetest"},
-	{cliFolder + "flagcmd", cliFolder + "rolloutcmd", cliFolder + "changecmd", cliFolder + "filecmd",
-		cliFolder + "evalcmd", cliFolder + "experimentcmd",
-		cliFolder + "envcmd", cliFolder + "accesscmd", cliFolder + "clustercmd"},
-	{"cmd/hoist/internal/program"},
-	{"cmd", "cmd/hoist/internal/dist"},
+	{"internal"},
+	{"rollout", "cluster"},
+	{"transport"},
+	{"cmd", "chaos", "sdk", "tools"},
 }
 
 // restriction narrows what the layers permit, for a folder and for every folder below it that has no restriction of its own.
@@ -60,15 +42,15 @@ var (
 	noImports = []string{}
 
 	// The pure packages that the state machine is built from.
-	packagesBelowState = []string{"evaluator", "fsm/model", "internal/definitions", "internal/replay"}
+	packagesBelowState = []string{"evaluator", "fsm/model", "fsm/definitions", "fsm/replay"}
 
 	// The packages that an application compiles when it imports the Go SDK, and their third-party dependencies.
 	sdkPackages = []string{
 		"evaluator",
 		"transport/api",
-		"transport/certificate",
+		"internal/system/certificate",
 		"transport/client",
-		"transport/sealed",
+		"internal/system/sealed",
 		"transport/wire",
 		"transport/internal/counter",
 		"transport/internal/report",
@@ -83,34 +65,19 @@ var (
 )
 
 var restrictions = []restriction{
-	// Evaluation, the state machine and the statistics give the same result on every server.
-	{folder: "internal/replay", modules: noImports, pure: true},
-	{folder: "internal/replay/fieldchange", modules: []string{strictJSONModule}, pure: true},
-	{folder: "internal/replay/flagrule", modules: []string{strictJSONModule}, pure: true},
-	{folder: "internal/replay/message", pure: true},
-	{folder: "evaluator", imports: []string{"evaluator", "internal/replay"},
-		modules: []string{strictJSONModule, "github.com/twmb/murmur3"}, pure: true},
-	{folder: "internal/definitions", imports: packagesBelowState, modules: []string{strictJSONModule}, pure: true},
-	{folder: "fsm", imports: packagesBelowState,
-		modules: []string{strictJSONModule, "github.com/klauspost/compress"}, pure: true},
-	{folder: "fsm/zone", imports: noImports, modules: noImports},
-	{folder: "fsm/manifest"},
-	{
-		folder: "fsm/manifest/importer", imports: []string{"evaluator", "fsm", "internal/replay/pattern"},
-		modules: []string{strictJSONModule}, pure: true,
-	},
-	{folder: "rollout/outcomes", imports: []string{"fsm/model"}, modules: noImports, pure: true},
-	{
-		folder:  "rollout/internal/sequential",
-		imports: []string{"fsm", "internal/replay/stateversion", "rollout/statistics"},
-		modules: noImports,
-		pure:    true,
-	},
+	// Evaluation, the state machine, importers and the statistics give the same result on every server.
+	{folder: "evaluator", modules: []string{strictJSONModule, "github.com/twmb/murmur3"}, pure: true},
+	{folder: "fsm", imports: packagesBelowState, modules: []string{strictJSONModule, "github.com/klauspost/compress"}, pure: true},
+	{folder: "internal/importer", imports: []string{"evaluator", "fsm", "internal/importer", "internal/manifest"},
+		modules: []string{strictJSONModule}, pure: true},
+	{folder: "internal/importer/cloudbees"}, // it reads and writes YAML files
+	{folder: "internal/experiment/outcomes", imports: []string{"fsm/model"}, modules: noImports, pure: true},
+	{folder: "internal/experiment/sequential", imports: []string{"fsm", "internal/experiment/statistics"}, modules: noImports, pure: true},
 
 	// Formats, sentences and connections need no state.
 	{folder: "internal/explain/sentence", imports: append([]string{"internal/format/reasons"}, packagesBelowState...), modules: noImports},
 	{folder: "internal/format", imports: append([]string{"internal/format"}, packagesBelowState...)},
-	{folder: "internal/system", imports: []string{"internal/system", "fsm/model", "transport/api"}},
+	{folder: "internal/system", imports: []string{"internal/system"}},
 
 	// The Go SDK and its test support add few dependencies to an application.
 	{folder: "internal/format/shortform", imports: sdkPackages, modules: []string{strictJSONModule}, pure: true},
@@ -121,19 +88,19 @@ var restrictions = []restriction{
 	{folder: "sdk", imports: sdkPackages, modules: sdkModules},
 	{folder: "sdk/randomcases", imports: packagesBelowState, modules: noImports},
 	{folder: "transport/api", imports: sdkPackages, modules: sdkModules},
-	{folder: "transport/certificate", imports: noImports, modules: sdkModules},
+	{folder: "internal/system/certificate", imports: noImports, modules: sdkModules},
 	{folder: "transport/client", imports: sdkPackages, modules: sdkModules},
 	{folder: "transport/client/hoisttest", imports: append([]string{"internal/format/shortform"}, sdkPackages...), modules: sdkModules},
 	{folder: "transport/internal/counter", imports: sdkPackages, modules: sdkModules},
 	{folder: "transport/internal/report", imports: sdkPackages, modules: sdkModules},
 	{folder: "transport/internal/upstream", imports: sdkPackages, modules: sdkModules},
-	{folder: "transport/sealed", imports: []string{"internal/system/atomicfile"}, modules: sdkModules},
+	{folder: "internal/system/sealed", imports: []string{"internal/system/atomicfile"}, modules: sdkModules},
 	{
 		folder: "transport/wire",
 		imports: append(
 			[]string{
 				"fsm",
-				"internal/definitions/lint",
+				"fsm/definitions/lint",
 				"internal/explain/sentence",
 				"internal/format/metrictable",
 				"internal/format/phrase",
@@ -170,7 +137,7 @@ func TestArchitecture_AllowsEveryImport(t *testing.T) {
 			continue
 		}
 		folder := strings.TrimPrefix(strings.TrimPrefix(p.ImportPath, thisModule), "/")
-		if entry, _ := layerOf(folder); entry == "" {
+		if _, level := layerOf(folder); level < 0 {
 			t.Errorf("%s is in no layer: add it to layers in architecture_test.go", folder)
 			continue
 		}
@@ -184,15 +151,13 @@ func TestArchitecture_AllowsEveryImport(t *testing.T) {
 
 func TestArchitecture_RejectsImportsOfHigherLayers(t *testing.T) {
 	for _, c := range []struct{ folder, imported string }{
-		{"internal/system/outbound", "evaluator"},
-		{"internal/system/outbound", "internal/format/schema"},
-		{"internal/format/planfile", "fsm"},
-		{"internal/format/planfile", "internal/admission/freetext"},
-		{"internal/admission/restore", "cluster"},
+		{"evaluator", "fsm/model"},
 		{"fsm", "internal/format/valueschema"},
+		{"internal/admission/restore", "cluster"},
+		{"rollout", "cluster"},
 		{"rollout", "transport/client"},
+		{"transport", "cmd/hoist/internal/output"},
 		{"transport/client", "fsm"},
-		{cliFolder + "flagcmd", cliFolder + "rolloutcmd"},
 	} {
 		require.NotEmpty(t, importViolation(c.folder, thisModule+"/"+c.imported, thisModule), "%s imports %s", c.folder, c.imported)
 	}
@@ -203,16 +168,10 @@ func isInFolder(folder, parent string) bool {
 	return folder == parent || strings.HasPrefix(folder, parent+"/")
 }
 
-// layerOf returns the entry of layers that covers the folder, and the index of its layer. The entry is "" if there is none.
-func layerOf(folder string) (entry string, level int) {
-	for i, layer := range layers {
-		for _, candidate := range layer {
-			if isInFolder(folder, candidate) && len(candidate) > len(entry) {
-				entry, level = candidate, i
-			}
-		}
-	}
-	return entry, level
+// layerOf returns the top-level folder of a folder, and the index of its layer. The index is -1 if it has no layer.
+func layerOf(folder string) (top string, level int) {
+	top, _, _ = strings.Cut(folder, "/")
+	return top, slices.IndexFunc(layers, func(layer []string) bool { return slices.Contains(layer, top) })
 }
 
 // restrictionOf returns the restriction of the folder or of its nearest parent. The zero value permits everything.
@@ -239,9 +198,9 @@ func importViolation(folder, imported, module string) string {
 			folder, imported, r.folder, strings.Join(r.modules, ", "))
 	}
 	target := strings.TrimPrefix(imported, thisModule+"/")
-	entry, level := layerOf(folder)
-	if targetEntry, targetLevel := layerOf(target); targetEntry != entry && targetLevel >= level {
-		return fmt.Sprintf("%s imports %s, but %s is not in a layer below %s. %s", folder, target, targetEntry, entry, remedy)
+	top, level := layerOf(folder)
+	if targetTop, targetLevel := layerOf(target); targetTop != top && targetLevel >= level {
+		return fmt.Sprintf("%s imports %s, but %s is not in a layer below %s. %s", folder, target, targetTop, top, remedy)
 	}
 	if r.imports != nil && !slices.ContainsFunc(r.imports, func(permitted string) bool { return isInFolder(target, permitted) }) {
 		return fmt.Sprintf("%s imports %s, but %s may only import [%s] of this module. %s", folder,

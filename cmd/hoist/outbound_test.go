@@ -18,14 +18,14 @@ import (
 
 // outboundExemptions lists the files and folders whose clients do not use internal/system/outbound, each with the reason.
 var outboundExemptions = map[string]string{
-	"internal/system/outbound":      "is the shared configuration",
-	"chaos":                         "connects to the servers that it starts",
-	"cmd/hoist/internal/bench":      "connects to hoist servers",
-	"cmd/hoist/internal/demo":       "connects to the servers that it starts",
-	"cmd/hoist/internal/remote":     "connects to hoist servers, with --ca-file",
-	"transport/client":              "connects to hoist servers, with TLSFiles",
-	"cluster/peer":                  "authenticates peers with the gossip key",
-	"rollout/proxy/nginx_status.go": "uses plain HTTP on loopback",
+	"internal/system/outbound":       "is the shared configuration",
+	"chaos":                          "connects to the servers that it starts",
+	"cmd/hoist/internal/bench":       "connects to hoist servers",
+	"cmd/hoist/internal/demo":        "connects to the servers that it starts",
+	"cmd/hoist/internal/remote":      "connects to hoist servers, with --ca-file",
+	"transport/client":               "connects to hoist servers, with TLSFiles",
+	"cluster/peer":                   "authenticates peers with the gossip key",
+	"internal/proxy/nginx_status.go": "uses plain HTTP on loopback",
 }
 
 // defaultClients connect without any configuration.

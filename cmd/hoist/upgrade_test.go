@@ -9,9 +9,9 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/hoistflags/hoist/cluster/freeport"
 	"github.com/hoistflags/hoist/cluster/storage"
 	"github.com/hoistflags/hoist/cmd/hoist/internal/hoisttest"
+	"github.com/hoistflags/hoist/internal/system/freeport"
 )
 
 // A server that opens the data of an older release keeps the old cluster version until the upgrade is finalized or the downgrade window

@@ -15,13 +15,13 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/hoistflags/hoist/evaluator"
-	"github.com/hoistflags/hoist/fsm/manifest/importer"
-	"github.com/hoistflags/hoist/fsm/manifest/importer/flagd"
-	"github.com/hoistflags/hoist/fsm/manifest/importer/flagsmith"
-	"github.com/hoistflags/hoist/fsm/manifest/importer/goff"
-	"github.com/hoistflags/hoist/fsm/manifest/importer/growthbook"
-	"github.com/hoistflags/hoist/fsm/manifest/importer/launchdarkly"
-	"github.com/hoistflags/hoist/fsm/manifest/importer/unleash"
+	"github.com/hoistflags/hoist/internal/importer"
+	"github.com/hoistflags/hoist/internal/importer/flagd"
+	"github.com/hoistflags/hoist/internal/importer/flagsmith"
+	"github.com/hoistflags/hoist/internal/importer/goff"
+	"github.com/hoistflags/hoist/internal/importer/growthbook"
+	"github.com/hoistflags/hoist/internal/importer/launchdarkly"
+	"github.com/hoistflags/hoist/internal/importer/unleash"
 )
 
 var (

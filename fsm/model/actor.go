@@ -4,7 +4,7 @@ import (
 	"strings"
 	"unicode"
 
-	"github.com/hoistflags/hoist/internal/replay/stateversion"
+	"github.com/hoistflags/hoist/fsm/replay/stateversion"
 )
 
 // Actor identifies the caller of a command: a user and the token that authenticated the request. If authentication is turned off, there is

@@ -11,6 +11,7 @@ import (
 
 	"github.com/hoistflags/hoist/evaluator"
 	"github.com/hoistflags/hoist/fsm/model"
+	"github.com/hoistflags/hoist/fsm/replay/stateversion"
 )
 
 // The tests of this package take their expected values from the reference manual.
@@ -24,7 +25,7 @@ const (
 )
 
 // newestVersion is the state version whose rules the manual describes.
-const newestVersion = model.VersionGuardMarks
+const newestVersion = stateversion.GuardMarks
 
 func user(name string) model.Actor { return model.Actor{Kind: model.ActorUser, ID: name} }
 

@@ -4,8 +4,8 @@ import (
 	"cmp"
 	"strings"
 
-	"github.com/hoistflags/hoist/internal/replay/rolloutrule"
-	"github.com/hoistflags/hoist/internal/replay/stateversion"
+	"github.com/hoistflags/hoist/fsm/replay/rolloutrule"
+	"github.com/hoistflags/hoist/fsm/replay/stateversion"
 )
 
 // MetricProvider describes the provider of one metric, with the metric's settings for it. Arguments are not yet substituted.

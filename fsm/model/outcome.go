@@ -6,7 +6,7 @@ import (
 	"slices"
 
 	"github.com/hoistflags/hoist/evaluator"
-	"github.com/hoistflags/hoist/internal/replay/rolloutrule"
+	"github.com/hoistflags/hoist/fsm/replay/rolloutrule"
 )
 
 // OutcomeMetric defines what an experiment measures for each user, and which direction is an improvement.

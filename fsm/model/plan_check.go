@@ -6,7 +6,7 @@ import (
 	"strings"
 
 	"github.com/hoistflags/hoist/evaluator"
-	"github.com/hoistflags/hoist/internal/replay/pattern"
+	"github.com/hoistflags/hoist/evaluator/pattern"
 )
 
 // Limits of a plan.

@@ -5,7 +5,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/hoistflags/hoist/internal/replay/rolloutrule"
+	"github.com/hoistflags/hoist/fsm/replay/rolloutrule"
 )
 
 // checkMetrics checks the metrics of one analysis.

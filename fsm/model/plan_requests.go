@@ -3,8 +3,8 @@ package model
 import (
 	"slices"
 
-	"github.com/hoistflags/hoist/internal/replay/rolloutrule"
-	"github.com/hoistflags/hoist/internal/replay/stateversion"
+	"github.com/hoistflags/hoist/fsm/replay/rolloutrule"
+	"github.com/hoistflags/hoist/fsm/replay/stateversion"
 )
 
 // Requests compares the requests that the SDKs have counted for the candidate with those for the stable variant.

@@ -11,7 +11,7 @@ import (
 
 	strict "github.com/go-json-experiment/json"
 
-	"github.com/hoistflags/hoist/internal/replay/duration"
+	"github.com/hoistflags/hoist/fsm/replay/duration"
 )
 
 // The errors of the Unmarshal methods in this file can be the result of a malformed log entry, which older state versions hash. Do not edit

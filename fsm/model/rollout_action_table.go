@@ -3,8 +3,8 @@ package model
 import (
 	"slices"
 
-	"github.com/hoistflags/hoist/internal/replay/message"
-	"github.com/hoistflags/hoist/internal/replay/stateversion"
+	"github.com/hoistflags/hoist/evaluator/message"
+	"github.com/hoistflags/hoist/fsm/replay/stateversion"
 )
 
 // ActionTable determines which actions are allowed in a rollout's current state. A Transition executes them.

@@ -7,7 +7,7 @@ import (
 	"strings"
 
 	"github.com/hoistflags/hoist/evaluator"
-	"github.com/hoistflags/hoist/internal/replay/stateversion"
+	"github.com/hoistflags/hoist/fsm/replay/stateversion"
 )
 
 // Effect returns the override for the rollout's current weight and rings. Ranges are derived from those of old, so a raise takes the

@@ -3,7 +3,7 @@ package model
 import (
 	"slices"
 
-	"github.com/hoistflags/hoist/internal/replay/stateversion"
+	"github.com/hoistflags/hoist/fsm/replay/stateversion"
 )
 
 // A rollout that continues a split or supersedes a rollout can have several steps that add no users. This file runs them as one step. The

@@ -3,7 +3,7 @@ package model
 import (
 	"slices"
 
-	"github.com/hoistflags/hoist/internal/replay/stateversion"
+	"github.com/hoistflags/hoist/fsm/replay/stateversion"
 )
 
 // Comparison holds the outcome metrics of a rollout, counted as in an experiment: the stable variant is the control, and each weight starts

@@ -3,7 +3,7 @@ package model
 import (
 	"slices"
 
-	"github.com/hoistflags/hoist/internal/replay/stateversion"
+	"github.com/hoistflags/hoist/fsm/replay/stateversion"
 )
 
 // Run is one execution of an analysis: a set of metrics that are measured concurrently, each with a MetricState. An analysis step has an

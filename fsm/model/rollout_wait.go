@@ -3,7 +3,7 @@ package model
 import (
 	"slices"
 
-	"github.com/hoistflags/hoist/internal/replay/stateversion"
+	"github.com/hoistflags/hoist/fsm/replay/stateversion"
 )
 
 // Wait is one reason for which a rollout is paused. A rollout can have several, and each ends independently: a manual pause on resume,

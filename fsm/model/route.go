@@ -7,7 +7,7 @@ import (
 	"strings"
 
 	"github.com/hoistflags/hoist/evaluator"
-	"github.com/hoistflags/hoist/internal/replay/message"
+	"github.com/hoistflags/hoist/evaluator/message"
 )
 
 // RoutePlan defines a traffic split that proxies apply: each user's requests go to the service version that a flag assigns.

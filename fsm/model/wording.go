@@ -2,7 +2,7 @@ package model
 
 import (
 	"github.com/hoistflags/hoist/evaluator"
-	"github.com/hoistflags/hoist/internal/replay/message"
+	"github.com/hoistflags/hoist/evaluator/message"
 )
 
 // These helpers match those of fsm/wording.go. See "Message text" in fsm/DESIGN.md.

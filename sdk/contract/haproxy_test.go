@@ -16,7 +16,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/hoistflags/hoist/cluster/freeport"
+	"github.com/hoistflags/hoist/internal/system/freeport"
 )
 
 var haproxyModes = []string{"tcp", "http"}

@@ -19,7 +19,7 @@ import (
 	"google.golang.org/protobuf/encoding/protojson"
 	"google.golang.org/protobuf/proto"
 
-	"github.com/hoistflags/hoist/cluster/freeport"
+	"github.com/hoistflags/hoist/internal/system/freeport"
 	hoistv1 "github.com/hoistflags/hoist/transport/api/hoist/v1"
 )
 

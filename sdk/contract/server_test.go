@@ -12,7 +12,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/hoistflags/hoist/cluster/freeport"
+	"github.com/hoistflags/hoist/internal/system/freeport"
 )
 
 // server is one hoist process.

@@ -20,9 +20,9 @@ import (
 
 	"github.com/hoistflags/hoist/fsm"
 	"github.com/hoistflags/hoist/internal/system/backoff"
+	"github.com/hoistflags/hoist/internal/system/sealed"
 	hoistv1 "github.com/hoistflags/hoist/transport/api/hoist/v1"
 	"github.com/hoistflags/hoist/transport/client"
-	"github.com/hoistflags/hoist/transport/sealed"
 	"github.com/hoistflags/hoist/transport/source"
 )
 

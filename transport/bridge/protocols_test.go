@@ -7,9 +7,9 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/hoistflags/hoist/fsm"
-	"github.com/hoistflags/hoist/fsm/manifest"
-	"github.com/hoistflags/hoist/fsm/manifest/importer"
-	fromunleash "github.com/hoistflags/hoist/fsm/manifest/importer/unleash"
+	"github.com/hoistflags/hoist/internal/importer"
+	fromunleash "github.com/hoistflags/hoist/internal/importer/unleash"
+	"github.com/hoistflags/hoist/internal/manifest"
 	"github.com/hoistflags/hoist/transport/bridge"
 	"github.com/hoistflags/hoist/transport/bridge/flagd"
 	"github.com/hoistflags/hoist/transport/bridge/unleash"

@@ -20,7 +20,7 @@ import (
 	"time"
 
 	"github.com/hoistflags/hoist/evaluator"
-	"github.com/hoistflags/hoist/transport/sealed"
+	"github.com/hoistflags/hoist/internal/system/sealed"
 )
 
 const (

@@ -10,7 +10,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/hoistflags/hoist/evaluator"
-	"github.com/hoistflags/hoist/transport/sealed"
+	"github.com/hoistflags/hoist/internal/system/sealed"
 )
 
 // sampleSnapshot is a snapshot with flags, segments and a removal.

@@ -8,7 +8,7 @@ import (
 	"net/http"
 	"sync"
 
-	"github.com/hoistflags/hoist/transport/certificate"
+	"github.com/hoistflags/hoist/internal/system/certificate"
 	"github.com/hoistflags/hoist/transport/internal/upstream"
 )
 

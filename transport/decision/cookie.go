@@ -6,7 +6,7 @@ import (
 	"unicode/utf8"
 )
 
-// cookieValue returns the value of a cookie from the Cookie headers of a request. The scripts in rollout/proxy implement the same rules,
+// cookieValue returns the value of a cookie from the Cookie headers of a request. The scripts in internal/proxy implement the same rules,
 // so that a user gets the same variant everywhere. net/http's parser is stricter than browsers: it drops non-ASCII values.
 //
 // Surrounding whitespace and one pair of double quotes are removed. The value is percent-decoded if that gives valid UTF-8. A cookie

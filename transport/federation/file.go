@@ -12,7 +12,7 @@ import (
 	"time"
 
 	"github.com/hoistflags/hoist/evaluator"
-	"github.com/hoistflags/hoist/fsm/manifest"
+	"github.com/hoistflags/hoist/internal/manifest"
 	"github.com/hoistflags/hoist/transport/source"
 )
 

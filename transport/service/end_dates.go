@@ -7,8 +7,8 @@ import (
 	"connectrpc.com/connect"
 
 	"github.com/hoistflags/hoist/fsm"
+	"github.com/hoistflags/hoist/fsm/replay/canonical"
 	"github.com/hoistflags/hoist/internal/format/knownfields"
-	"github.com/hoistflags/hoist/internal/replay/canonical"
 	hoistv1 "github.com/hoistflags/hoist/transport/api/hoist/v1"
 )
 

@@ -16,7 +16,7 @@ import (
 
 const buttonFlag = `{"key":"button","type":"string","enabled":true,"variants":[{"key":"red","value":"r"},{"key":"blue","value":"b"}],"default":{"variant":"red"}}`
 
-// withStubAnalysis gives every experiment a fixed verdict. Package rollout/experiment tests the statistics.
+// withStubAnalysis gives every experiment a fixed verdict. Package internal/experiment tests the statistics.
 func withStubAnalysis(c *transport.Config) { c.Judge = stubAnalyzer{} }
 
 type stubAnalyzer struct{}

@@ -11,8 +11,8 @@ import (
 	"strings"
 
 	"github.com/hoistflags/hoist/fsm"
-	"github.com/hoistflags/hoist/fsm/manifest"
 	"github.com/hoistflags/hoist/fsm/model"
+	"github.com/hoistflags/hoist/internal/manifest"
 )
 
 // Config is the content of oidc_file.

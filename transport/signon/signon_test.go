@@ -16,8 +16,8 @@ import (
 	"github.com/go-jose/go-jose/v4"
 	"github.com/stretchr/testify/require"
 
-	"github.com/hoistflags/hoist/cluster/freeport"
 	"github.com/hoistflags/hoist/fsm/model"
+	"github.com/hoistflags/hoist/internal/system/freeport"
 )
 
 const baseConfigYAML = `issuer: https://login.example.com

@@ -14,9 +14,9 @@ import (
 	"time"
 
 	"github.com/hoistflags/hoist/fsm"
-	"github.com/hoistflags/hoist/fsm/manifest"
 	"github.com/hoistflags/hoist/fsm/model"
-	"github.com/hoistflags/hoist/internal/replay/duration"
+	"github.com/hoistflags/hoist/fsm/replay/duration"
+	"github.com/hoistflags/hoist/internal/manifest"
 )
 
 const defaultWorkloadLifetime = 15 * time.Minute

@@ -10,10 +10,10 @@ import (
 
 	"github.com/hoistflags/hoist/fsm"
 	"github.com/hoistflags/hoist/fsm/model"
+	"github.com/hoistflags/hoist/fsm/replay/verdict"
 	"github.com/hoistflags/hoist/internal/admission/patternlimit"
 	"github.com/hoistflags/hoist/internal/format/valueschema"
 	"github.com/hoistflags/hoist/internal/leader/coverage"
-	"github.com/hoistflags/hoist/internal/replay/verdict"
 )
 
 // Verdict returns the verdict on an action, or nil if the action needs none.

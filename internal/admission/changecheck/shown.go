@@ -5,9 +5,9 @@ import (
 	"time"
 
 	"github.com/hoistflags/hoist/fsm"
+	"github.com/hoistflags/hoist/fsm/replay/verdict"
 	"github.com/hoistflags/hoist/internal/format/valueschema"
 	"github.com/hoistflags/hoist/internal/leader/coverage"
-	"github.com/hoistflags/hoist/internal/replay/verdict"
 )
 
 // maxSharedEntryBytes is the size up to which commands leave space for the rows of an effect in their log entry.

@@ -6,9 +6,9 @@ import (
 	"fmt"
 
 	"github.com/hoistflags/hoist/evaluator"
+	"github.com/hoistflags/hoist/evaluator/pattern"
 	"github.com/hoistflags/hoist/fsm"
 	"github.com/hoistflags/hoist/fsm/model"
-	"github.com/hoistflags/hoist/internal/replay/pattern"
 )
 
 // maxBytes is the limit for all patterns of one definition. A Unicode class such as \pL takes about 5 KiB.

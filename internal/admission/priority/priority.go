@@ -10,7 +10,7 @@ import (
 	"github.com/hoistflags/hoist/evaluator"
 	"github.com/hoistflags/hoist/fsm"
 	"github.com/hoistflags/hoist/fsm/model"
-	"github.com/hoistflags/hoist/internal/replay/enddate"
+	"github.com/hoistflags/hoist/fsm/replay/enddate"
 )
 
 // Level is the priority of a write. A shortage rejects the lowest level first.

@@ -7,7 +7,7 @@ import (
 	"github.com/hoistflags/hoist/evaluator"
 	"github.com/hoistflags/hoist/fsm"
 	"github.com/hoistflags/hoist/fsm/model"
-	"github.com/hoistflags/hoist/internal/replay/enddate"
+	"github.com/hoistflags/hoist/fsm/replay/enddate"
 )
 
 // takesFeatureAway reports whether the due run of a schedule serves off to more users, or ends a target or a window that has not kept users

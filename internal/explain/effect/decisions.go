@@ -6,7 +6,7 @@ import (
 
 	"github.com/hoistflags/hoist/evaluator"
 	"github.com/hoistflags/hoist/fsm"
-	"github.com/hoistflags/hoist/internal/definitions/lint"
+	"github.com/hoistflags/hoist/fsm/definitions/lint"
 )
 
 const (

@@ -7,7 +7,7 @@ import (
 	"github.com/hoistflags/hoist/evaluator"
 	"github.com/hoistflags/hoist/fsm"
 	"github.com/hoistflags/hoist/fsm/model"
-	"github.com/hoistflags/hoist/internal/replay/itemnode"
+	"github.com/hoistflags/hoist/fsm/replay/itemnode"
 )
 
 // describer compares the two sides of a write at one moment: the present, or a moment of a timeline.

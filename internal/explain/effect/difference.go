@@ -4,7 +4,7 @@ import (
 	"slices"
 
 	"github.com/hoistflags/hoist/evaluator"
-	"github.com/hoistflags/hoist/internal/replay/renames"
+	"github.com/hoistflags/hoist/fsm/replay/renames"
 )
 
 // difference is how the results of one flag differ at one moment. Every user whose result differs is in the audience of a statement.

@@ -13,8 +13,8 @@ import (
 	"time"
 
 	"github.com/hoistflags/hoist/fsm"
+	"github.com/hoistflags/hoist/fsm/replay/itemnode"
 	"github.com/hoistflags/hoist/internal/format/phrase"
-	"github.com/hoistflags/hoist/internal/replay/itemnode"
 )
 
 // The sentences for a write that changes no result, and for an existing and a new flag whose state at the write is lost.

@@ -8,9 +8,9 @@ import (
 	"github.com/hoistflags/hoist/evaluator"
 	"github.com/hoistflags/hoist/fsm"
 	"github.com/hoistflags/hoist/fsm/model"
-	"github.com/hoistflags/hoist/internal/replay/canonical"
-	"github.com/hoistflags/hoist/internal/replay/enddate"
-	"github.com/hoistflags/hoist/internal/replay/itemnode"
+	"github.com/hoistflags/hoist/fsm/replay/canonical"
+	"github.com/hoistflags/hoist/fsm/replay/enddate"
+	"github.com/hoistflags/hoist/fsm/replay/itemnode"
 )
 
 // Each end date costs a timeline one rewrite of its flag or segment, and an item can have a thousand. This file selects the dates that a

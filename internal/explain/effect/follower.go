@@ -4,7 +4,7 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/hoistflags/hoist/internal/replay/itemnode"
+	"github.com/hoistflags/hoist/fsm/replay/itemnode"
 )
 
 // foldFollowers folds the rows of the flags that change only because a flag that they require does, and returns the note that names them.

@@ -7,7 +7,7 @@ import (
 	"github.com/hoistflags/hoist/evaluator"
 	"github.com/hoistflags/hoist/fsm"
 	"github.com/hoistflags/hoist/fsm/model"
-	"github.com/hoistflags/hoist/fsm/zone"
+	"github.com/hoistflags/hoist/internal/schedules/zone"
 )
 
 // The indexes of the two sides of a write.

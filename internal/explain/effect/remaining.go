@@ -6,7 +6,7 @@ import (
 	"github.com/hoistflags/hoist/evaluator"
 	"github.com/hoistflags/hoist/fsm"
 	"github.com/hoistflags/hoist/fsm/model"
-	"github.com/hoistflags/hoist/internal/replay/flagrule"
+	"github.com/hoistflags/hoist/fsm/replay/flagrule"
 )
 
 // Remaining describes the users who get the candidate of a stopped rollout from the flag itself. The zero value stands for no users.

@@ -5,7 +5,7 @@ import (
 	"slices"
 
 	"github.com/hoistflags/hoist/fsm"
-	"github.com/hoistflags/hoist/internal/replay/itemnode"
+	"github.com/hoistflags/hoist/fsm/replay/itemnode"
 )
 
 // replacedMembersText returns the sentence about the existing segments whose members a promotion replaces, or "" if there are none. The

@@ -5,7 +5,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/hoistflags/hoist/internal/definitions/valuediff"
+	"github.com/hoistflags/hoist/fsm/definitions/valuediff"
 )
 
 // maxRows limits the rows of one flag.

@@ -7,8 +7,8 @@ import (
 
 	"github.com/hoistflags/hoist/evaluator"
 	"github.com/hoistflags/hoist/fsm/model"
-	"github.com/hoistflags/hoist/internal/replay/canonical"
-	"github.com/hoistflags/hoist/internal/replay/itemnode"
+	"github.com/hoistflags/hoist/fsm/replay/canonical"
+	"github.com/hoistflags/hoist/fsm/replay/itemnode"
 )
 
 // maxComparedBytes is the size up to which the lists of a segment are decoded to find the keys that a write changed.

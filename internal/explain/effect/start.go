@@ -4,7 +4,7 @@ import (
 	"slices"
 
 	"github.com/hoistflags/hoist/fsm"
-	"github.com/hoistflags/hoist/internal/replay/itemnode"
+	"github.com/hoistflags/hoist/fsm/replay/itemnode"
 )
 
 // AtStart returns an environment as it will be at the start time of an open request, without and with the request. Both are exact for the

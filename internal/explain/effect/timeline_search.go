@@ -6,7 +6,7 @@ import (
 
 	"github.com/hoistflags/hoist/fsm"
 	"github.com/hoistflags/hoist/fsm/model"
-	"github.com/hoistflags/hoist/internal/replay/itemnode"
+	"github.com/hoistflags/hoist/fsm/replay/itemnode"
 )
 
 // SearchTimelines returns a function that finds the first moment of a flag's timeline at which a condition holds, in the time zone of its

@@ -5,7 +5,7 @@ import (
 	"strings"
 
 	"github.com/hoistflags/hoist/evaluator"
-	"github.com/hoistflags/hoist/internal/definitions/valuediff"
+	"github.com/hoistflags/hoist/fsm/definitions/valuediff"
 )
 
 // This file words the edit of an object or of a long value by the parts that differ.

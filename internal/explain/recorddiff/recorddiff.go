@@ -6,8 +6,8 @@ import (
 
 	"github.com/hoistflags/hoist/evaluator"
 	"github.com/hoistflags/hoist/fsm"
-	"github.com/hoistflags/hoist/fsm/manifest"
 	"github.com/hoistflags/hoist/fsm/model"
+	"github.com/hoistflags/hoist/internal/manifest"
 )
 
 // Describe returns a line for each difference between two records, such as "flag checkout: enabled false → true". An empty record stands

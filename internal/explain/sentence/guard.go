@@ -5,8 +5,8 @@ import (
 	"slices"
 	"time"
 
+	"github.com/hoistflags/hoist/evaluator/message"
 	"github.com/hoistflags/hoist/fsm/model"
-	"github.com/hoistflags/hoist/internal/replay/message"
 )
 
 // Guard describes the outcome of a guard with its reason, or what the guard is watching for.

@@ -6,8 +6,8 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/hoistflags/hoist/fsm/definitions/pageerrors"
 	"github.com/hoistflags/hoist/fsm/model"
-	"github.com/hoistflags/hoist/internal/definitions/pageerrors"
 	"github.com/hoistflags/hoist/internal/format/reasons"
 )
 

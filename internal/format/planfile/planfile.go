@@ -18,7 +18,7 @@ import (
 
 	"github.com/hoistflags/hoist/evaluator"
 	"github.com/hoistflags/hoist/fsm/model"
-	"github.com/hoistflags/hoist/internal/replay/duration"
+	"github.com/hoistflags/hoist/fsm/replay/duration"
 )
 
 // DecodePlan decodes a plan from a parsed YAML or JSON document, which it may modify.

@@ -6,7 +6,7 @@ import (
 	"strings"
 
 	"github.com/hoistflags/hoist/fsm/model"
-	"github.com/hoistflags/hoist/internal/replay/rolloutrule"
+	"github.com/hoistflags/hoist/fsm/replay/rolloutrule"
 )
 
 // The wordings that start a detail. New leaders, replay and the CLI read the details that other releases have stored, so a wording must

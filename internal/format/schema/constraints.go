@@ -7,7 +7,7 @@ import (
 
 	"github.com/hoistflags/hoist/evaluator"
 	"github.com/hoistflags/hoist/fsm/model"
-	"github.com/hoistflags/hoist/internal/replay/rolloutrule"
+	"github.com/hoistflags/hoist/fsm/replay/rolloutrule"
 )
 
 // enumerations lists the permitted values of string fields, by "package.Type.Field".

@@ -8,7 +8,7 @@ import (
 
 	"github.com/santhosh-tekuri/jsonschema/v6"
 
-	"github.com/hoistflags/hoist/internal/replay/pattern"
+	"github.com/hoistflags/hoist/evaluator/pattern"
 )
 
 // Limits of regular expressions.

@@ -11,8 +11,8 @@ import (
 	"github.com/hoistflags/hoist/evaluator"
 	"github.com/hoistflags/hoist/fsm"
 	"github.com/hoistflags/hoist/fsm/model"
+	"github.com/hoistflags/hoist/fsm/replay/verdict"
 	"github.com/hoistflags/hoist/internal/admission/changecheck"
-	"github.com/hoistflags/hoist/internal/replay/verdict"
 )
 
 type commands = []fsm.Command

@@ -4,7 +4,7 @@ import (
 	"slices"
 
 	"github.com/hoistflags/hoist/evaluator"
-	"github.com/hoistflags/hoist/internal/definitions/valuediff"
+	"github.com/hoistflags/hoist/fsm/definitions/valuediff"
 )
 
 // maxFields is the number of edited fields above which an object counts as replaced. It keeps the record small.

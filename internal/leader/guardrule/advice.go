@@ -7,8 +7,8 @@ import (
 
 	"github.com/hoistflags/hoist/fsm"
 	"github.com/hoistflags/hoist/fsm/model"
+	"github.com/hoistflags/hoist/fsm/replay/itemnode"
 	"github.com/hoistflags/hoist/internal/explain/sentence"
-	"github.com/hoistflags/hoist/internal/replay/itemnode"
 )
 
 // NextCommand returns the one command that resolves an ended guard or an alarm, and its purpose. Both are empty if none is needed.

@@ -8,11 +8,11 @@ import (
 
 	"github.com/hoistflags/hoist/fsm"
 	"github.com/hoistflags/hoist/fsm/model"
+	"github.com/hoistflags/hoist/fsm/replay/stateversion"
+	"github.com/hoistflags/hoist/fsm/replay/verdict"
 	"github.com/hoistflags/hoist/internal/explain/sentence"
 	"github.com/hoistflags/hoist/internal/leader/coverage"
 	"github.com/hoistflags/hoist/internal/leader/querywindow"
-	"github.com/hoistflags/hoist/internal/replay/stateversion"
-	"github.com/hoistflags/hoist/internal/replay/verdict"
 )
 
 // clearly is the factor by which a metric is clearly worse.

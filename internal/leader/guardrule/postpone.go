@@ -7,10 +7,10 @@ import (
 
 	"github.com/hoistflags/hoist/fsm"
 	"github.com/hoistflags/hoist/fsm/model"
+	"github.com/hoistflags/hoist/fsm/replay/itemnode"
+	"github.com/hoistflags/hoist/fsm/replay/verdict"
 	"github.com/hoistflags/hoist/internal/explain/sentence"
 	"github.com/hoistflags/hoist/internal/leader/querywindow"
-	"github.com/hoistflags/hoist/internal/replay/itemnode"
-	"github.com/hoistflags/hoist/internal/replay/verdict"
 )
 
 // Errors reach a metric only with the next scrape, so those of a bad edit can appear after its repair. A failure counts against such a

@@ -6,8 +6,8 @@ import (
 
 	"github.com/hoistflags/hoist/fsm"
 	"github.com/hoistflags/hoist/fsm/model"
+	"github.com/hoistflags/hoist/fsm/replay/stateversion"
 	"github.com/hoistflags/hoist/internal/leader/querywindow"
-	"github.com/hoistflags/hoist/internal/replay/stateversion"
 )
 
 // A global metric fails for all running guards alike, so the table alone would revert every write for the fault of one. This file orders

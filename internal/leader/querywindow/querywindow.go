@@ -13,7 +13,7 @@ import (
 	prometheus "github.com/prometheus/common/model"
 
 	"github.com/hoistflags/hoist/fsm/model"
-	"github.com/hoistflags/hoist/internal/replay/duration"
+	"github.com/hoistflags/hoist/fsm/replay/duration"
 )
 
 const (

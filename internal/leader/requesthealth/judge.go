@@ -9,8 +9,8 @@ import (
 	"time"
 
 	"github.com/hoistflags/hoist/fsm/model"
+	"github.com/hoistflags/hoist/fsm/replay/stateversion"
 	"github.com/hoistflags/hoist/internal/format/metrictable"
-	"github.com/hoistflags/hoist/internal/replay/stateversion"
 )
 
 // MinTimeAtWeight is how long a weight must have been served before it can pass. Its first hanging requests are reported by then.

@@ -7,7 +7,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/hoistflags/hoist/internal/replay/rolloutrule"
+	"github.com/hoistflags/hoist/fsm/replay/rolloutrule"
 )
 
 // Reason identifies a wait that may need an operator. Operators are notified once for each reason and weight.

@@ -8,7 +8,7 @@ import (
 
 	"github.com/adhocore/gronx"
 
-	"github.com/hoistflags/hoist/fsm/zone"
+	"github.com/hoistflags/hoist/internal/schedules/zone"
 )
 
 // Calendar computes the occurrences of a five-field cron expression in a time zone. A local time that daylight saving time skips maps to

@@ -6,7 +6,7 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/hoistflags/hoist/rollout/internal/safetext"
+	"github.com/hoistflags/hoist/internal/format/safetext"
 )
 
 // FormatValue returns a value in the form in which a measurement stores it. parseRecordedValue is the inverse.

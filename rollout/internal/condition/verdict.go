@@ -2,7 +2,7 @@ package condition
 
 import (
 	"github.com/hoistflags/hoist/fsm/model"
-	"github.com/hoistflags/hoist/rollout/internal/safetext"
+	"github.com/hoistflags/hoist/internal/format/safetext"
 )
 
 // CheckedVerdict is Verdict with a check for missing data. A condition that encounters NaN, an infinity or null cannot succeed.

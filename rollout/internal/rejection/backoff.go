@@ -8,8 +8,8 @@ import (
 	"sync"
 	"time"
 
+	"github.com/hoistflags/hoist/internal/notify"
 	"github.com/hoistflags/hoist/internal/system/outbound"
-	"github.com/hoistflags/hoist/rollout"
 )
 
 const (
@@ -21,7 +21,7 @@ const (
 )
 
 // Backoff is an http.RoundTripper that sends no request to an endpoint while it is throttling. An endpoint is a URL without its query.
-// The throttling response, and every request until its delay has passed, fail with the same *rollout.RetryAfterError. It is safe for
+// The throttling response, and every request until its delay has passed, fail with the same *notify.RetryAfterError. It is safe for
 // concurrent use.
 type Backoff struct {
 	next    http.RoundTripper
@@ -33,7 +33,7 @@ type Backoff struct {
 
 // period is the latest throttling period of an endpoint.
 type period struct {
-	busy  *rollout.RetryAfterError
+	busy  *notify.RetryAfterError
 	until time.Time
 }
 
@@ -81,7 +81,7 @@ func (b *Backoff) RoundTrip(r *http.Request) (*http.Response, error) {
 		}
 		return response, nil
 	}
-	busy := &rollout.RetryAfterError{For: min(delay, maxAnnounced), Err: Status(response)}
+	busy := &notify.RetryAfterError{For: min(delay, maxAnnounced), Err: Status(response)}
 	if delay <= 0 {
 		busy.For = minBackoff
 		if last.busy != nil {
@@ -96,7 +96,7 @@ func (b *Backoff) RoundTrip(r *http.Request) (*http.Response, error) {
 }
 
 // begin starts a throttling period, and forgets those that ended long ago.
-func (b *Backoff) begin(endpoint string, busy *rollout.RetryAfterError) {
+func (b *Backoff) begin(endpoint string, busy *notify.RetryAfterError) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	maps.DeleteFunc(b.periods, func(_ string, p period) bool { return time.Since(p.until) > maxAnnounced })

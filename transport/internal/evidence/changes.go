@@ -7,12 +7,12 @@ import (
 	"strings"
 
 	"github.com/hoistflags/hoist/evaluator"
+	"github.com/hoistflags/hoist/evaluator/message"
 	"github.com/hoistflags/hoist/fsm"
-	"github.com/hoistflags/hoist/fsm/manifest"
 	"github.com/hoistflags/hoist/fsm/model"
+	"github.com/hoistflags/hoist/fsm/replay/itemnode"
 	"github.com/hoistflags/hoist/internal/explain/recorddiff"
-	"github.com/hoistflags/hoist/internal/replay/itemnode"
-	"github.com/hoistflags/hoist/internal/replay/message"
+	"github.com/hoistflags/hoist/internal/manifest"
 )
 
 // maxComparedBytes is the size of the largest definition that is decoded, which takes about ten times as much memory.

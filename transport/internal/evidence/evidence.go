@@ -12,7 +12,7 @@ import (
 	"strings"
 
 	"github.com/hoistflags/hoist/fsm/model"
-	"github.com/hoistflags/hoist/internal/replay/fieldchange"
+	"github.com/hoistflags/hoist/fsm/replay/fieldchange"
 )
 
 // NotRecorded stands for a value that the audit log does not have.

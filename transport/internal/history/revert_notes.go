@@ -5,9 +5,9 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/hoistflags/hoist/evaluator/message"
 	"github.com/hoistflags/hoist/fsm/model"
 	"github.com/hoistflags/hoist/internal/format/phrase"
-	"github.com/hoistflags/hoist/internal/replay/message"
 )
 
 // Note describes an object that will not serve exactly what it served at the point.

@@ -9,8 +9,8 @@ import (
 
 	"github.com/hoistflags/hoist/evaluator"
 	"github.com/hoistflags/hoist/fsm"
+	"github.com/hoistflags/hoist/fsm/replay/canonical"
 	"github.com/hoistflags/hoist/internal/format/spelling"
-	"github.com/hoistflags/hoist/internal/replay/canonical"
 	hoistv1 "github.com/hoistflags/hoist/transport/api/hoist/v1"
 	"github.com/hoistflags/hoist/transport/internal/problem"
 )

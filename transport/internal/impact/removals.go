@@ -5,10 +5,10 @@ import (
 	"slices"
 	"time"
 
+	"github.com/hoistflags/hoist/evaluator/message"
 	"github.com/hoistflags/hoist/fsm"
+	"github.com/hoistflags/hoist/fsm/definitions/cleanup"
 	"github.com/hoistflags/hoist/fsm/model"
-	"github.com/hoistflags/hoist/internal/definitions/cleanup"
-	"github.com/hoistflags/hoist/internal/replay/message"
 	hoistv1 "github.com/hoistflags/hoist/transport/api/hoist/v1"
 	"github.com/hoistflags/hoist/transport/internal/problem"
 	"github.com/hoistflags/hoist/transport/internal/usage"

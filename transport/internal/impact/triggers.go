@@ -4,9 +4,9 @@ import (
 	"maps"
 	"slices"
 
+	"github.com/hoistflags/hoist/evaluator/message"
 	"github.com/hoistflags/hoist/fsm"
 	"github.com/hoistflags/hoist/fsm/model"
-	"github.com/hoistflags/hoist/internal/replay/message"
 	"github.com/hoistflags/hoist/transport/internal/problem"
 )
 

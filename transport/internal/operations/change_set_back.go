@@ -7,9 +7,9 @@ import (
 
 	"github.com/hoistflags/hoist/evaluator"
 	"github.com/hoistflags/hoist/fsm"
+	"github.com/hoistflags/hoist/fsm/definitions/merge"
 	"github.com/hoistflags/hoist/fsm/model"
-	"github.com/hoistflags/hoist/internal/definitions/merge"
-	"github.com/hoistflags/hoist/internal/replay/itemnode"
+	"github.com/hoistflags/hoist/fsm/replay/itemnode"
 	"github.com/hoistflags/hoist/transport/auth"
 	"github.com/hoistflags/hoist/transport/internal/changereview"
 )

@@ -9,8 +9,8 @@ import (
 
 	"github.com/hoistflags/hoist/fsm"
 	"github.com/hoistflags/hoist/fsm/model"
+	"github.com/hoistflags/hoist/fsm/replay/enddate"
 	"github.com/hoistflags/hoist/internal/format/knownfields"
-	"github.com/hoistflags/hoist/internal/replay/enddate"
 )
 
 // resolvingEndDates returns the builder of a put. The state machine adds the stored dates to a direct put, so only two puts read the

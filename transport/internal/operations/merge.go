@@ -4,7 +4,7 @@ import (
 	"fmt"
 
 	"github.com/hoistflags/hoist/evaluator"
-	"github.com/hoistflags/hoist/internal/definitions/merge"
+	"github.com/hoistflags/hoist/fsm/definitions/merge"
 	hoistv1 "github.com/hoistflags/hoist/transport/api/hoist/v1"
 	"github.com/hoistflags/hoist/transport/wire"
 )

@@ -7,8 +7,8 @@ import (
 	"slices"
 
 	"github.com/hoistflags/hoist/fsm"
+	"github.com/hoistflags/hoist/fsm/definitions/pageerrors"
 	"github.com/hoistflags/hoist/fsm/model"
-	"github.com/hoistflags/hoist/internal/definitions/pageerrors"
 	"github.com/hoistflags/hoist/internal/leader/builtinplan"
 )
 

@@ -14,7 +14,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/hoistflags/hoist/transport/sealed"
+	"github.com/hoistflags/hoist/internal/system/sealed"
 )
 
 // PollInterval is how often Roster.Poll must be called.

@@ -11,8 +11,8 @@ import (
 	"google.golang.org/protobuf/types/known/timestamppb"
 
 	"github.com/hoistflags/hoist/fsm/model"
+	"github.com/hoistflags/hoist/fsm/replay/drift"
 	"github.com/hoistflags/hoist/internal/format/phrase"
-	"github.com/hoistflags/hoist/internal/replay/drift"
 	hoistv1 "github.com/hoistflags/hoist/transport/api/hoist/v1"
 )
 

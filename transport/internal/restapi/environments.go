@@ -87,7 +87,7 @@ func environmentBodyOf(state *fsm.State, env *fsm.Environment, at *rest.Position
 }
 
 func environmentList(state *fsm.State, all []*fsm.Environment, at rest.Position) rest.List[environmentBody] {
-	out := rest.List[environmentBody]{Place: at}
+	out := rest.List[environmentBody]{Position: at}
 	for _, env := range all {
 		out.Items = append(out.Items, environmentBodyOf(state, env, nil))
 	}

@@ -120,7 +120,7 @@ func (c collection) export(ctx context.Context, r *rest.Call) (*rest.Reply, erro
 	if err != nil {
 		return nil, err
 	}
-	out := rest.List[jsontext.Value]{Place: rest.At(r.State)}
+	out := rest.List[jsontext.Value]{Position: rest.At(r.State)}
 	budget := c.ops.NewResponseBudget(ctx)
 	for _, record := range env.Flags() {
 		if operations.KindOf(record.Flag()) == evaluator.KindConfig {

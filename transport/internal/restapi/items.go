@@ -201,7 +201,7 @@ func (c collection) list(ctx context.Context, r *rest.Call) (*rest.Reply, error)
 	if c.object == model.ObjectSegment {
 		records = segmentRecords(env)
 	}
-	out, last := rest.List[jsontext.Value]{Place: rest.At(r.State)}, ""
+	out, last := rest.List[jsontext.Value]{Position: rest.At(r.State)}, ""
 	for _, record := range records[operations.PageStart(len(records), q.Get("cursor"), func(i int) string { return records[i].Key }):] {
 		if c.object == model.ObjectSegment { // a segment is decoded even if it does not match
 			if err := budget.Reserve(operations.SentSize, record.Record); err != nil {

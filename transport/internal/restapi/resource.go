@@ -49,7 +49,7 @@ func (res resource[D, B]) serveList(_ context.Context, r *rest.Call) (*rest.Repl
 		return nil, err
 	}
 	bodies, err := res.list(r, env)
-	return &rest.Reply{Value: rest.List[B]{Items: bodies, Place: rest.At(r.State)}}, err
+	return &rest.Reply{Value: rest.List[B]{Items: bodies, Position: rest.At(r.State)}}, err
 }
 
 func (res resource[D, B]) serveGet(_ context.Context, r *rest.Call) (*rest.Reply, error) {

@@ -123,7 +123,7 @@ func (s scheduleAPI) list(_ context.Context, r *rest.Call) (*rest.Reply, error) 
 	if err != nil {
 		return nil, err
 	}
-	out := rest.List[scheduleBody]{Place: rest.At(r.State)}
+	out := rest.List[scheduleBody]{Position: rest.At(r.State)}
 	for _, m := range found {
 		out.Items = append(out.Items, scheduleBodyOf(m, nil))
 	}

@@ -28,7 +28,7 @@ type tenantBody struct {
 }
 
 func (a tenantAPI) tenants(_ context.Context, r *rest.Call) (*rest.Reply, error) {
-	out := rest.List[tenantBody]{Place: rest.At(r.State)}
+	out := rest.List[tenantBody]{Position: rest.At(r.State)}
 	for _, key := range operations.VisibleTenants(r.State, r.Caller) {
 		name, _ := r.State.TenantName(key)
 		out.Items = append(out.Items, tenantBody{key, name})

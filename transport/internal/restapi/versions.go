@@ -7,7 +7,7 @@ import (
 	"github.com/go-json-experiment/json/jsontext"
 
 	"github.com/hoistflags/hoist/fsm"
-	"github.com/hoistflags/hoist/fsm/manifest"
+	"github.com/hoistflags/hoist/internal/manifest"
 	"github.com/hoistflags/hoist/transport/internal/operations"
 	"github.com/hoistflags/hoist/transport/rest"
 	"github.com/hoistflags/hoist/transport/source"
@@ -36,7 +36,7 @@ func (c collection) versions(ctx context.Context, r *rest.Call) (*rest.Reply, er
 	if len(found) == 0 && before == 0 || len(found) > 0 && !c.ref(r).HasKindOf(found[0]) {
 		return nil, operations.KeyNotFound("read history", c.object, r.Key, env)
 	}
-	out := rest.List[versionBody]{Place: rest.At(r.State)}
+	out := rest.List[versionBody]{Position: rest.At(r.State)}
 	if len(found) > limit || operations.ExceedsVersionBytes(found) {
 		found = found[:min(limit, len(found))]
 		out.NextCursor = strconv.FormatUint(found[len(found)-1].Revision, 10)

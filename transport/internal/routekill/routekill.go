@@ -8,7 +8,7 @@ import (
 	"github.com/hoistflags/hoist/evaluator"
 	"github.com/hoistflags/hoist/fsm"
 	"github.com/hoistflags/hoist/fsm/model"
-	"github.com/hoistflags/hoist/internal/replay/routetarget"
+	"github.com/hoistflags/hoist/fsm/replay/routetarget"
 )
 
 // A kill or a disable cannot be rejected, so it needs a target even if the route lists none for the off variant, or a proxy lacks that

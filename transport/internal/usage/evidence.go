@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"github.com/hoistflags/hoist/fsm"
-	"github.com/hoistflags/hoist/internal/definitions/cleanup"
+	"github.com/hoistflags/hoist/fsm/definitions/cleanup"
 	hoistv1 "github.com/hoistflags/hoist/transport/api/hoist/v1"
 )
 

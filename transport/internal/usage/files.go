@@ -12,7 +12,7 @@ import (
 	"strings"
 	"sync"
 
-	"github.com/hoistflags/hoist/transport/sealed"
+	"github.com/hoistflags/hoist/internal/system/sealed"
 )
 
 // files is where a Store keeps its data. Names are relative and separated by slashes. Implementations are safe for concurrent use.

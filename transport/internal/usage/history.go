@@ -10,7 +10,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/hoistflags/hoist/transport/sealed"
+	"github.com/hoistflags/hoist/internal/system/sealed"
 )
 
 // Periods in seconds.

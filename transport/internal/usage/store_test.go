@@ -17,10 +17,10 @@ import (
 
 	"github.com/hoistflags/hoist/fsm"
 	"github.com/hoistflags/hoist/fsm/model"
+	"github.com/hoistflags/hoist/internal/system/sealed"
 	hoistv1 "github.com/hoistflags/hoist/transport/api/hoist/v1"
 	"github.com/hoistflags/hoist/transport/internal/nodetest"
 	"github.com/hoistflags/hoist/transport/internal/usage"
-	"github.com/hoistflags/hoist/transport/sealed"
 )
 
 // The store is compared with a list of all evaluations, at random times over more than its retention.

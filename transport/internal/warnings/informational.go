@@ -5,9 +5,9 @@ import (
 	"strings"
 
 	"github.com/hoistflags/hoist/fsm"
-	"github.com/hoistflags/hoist/internal/definitions/merge"
-	"github.com/hoistflags/hoist/internal/replay/drift"
-	"github.com/hoistflags/hoist/internal/replay/itemnode"
+	"github.com/hoistflags/hoist/fsm/definitions/merge"
+	"github.com/hoistflags/hoist/fsm/replay/drift"
+	"github.com/hoistflags/hoist/fsm/replay/itemnode"
 	"github.com/hoistflags/hoist/transport/internal/problem"
 )
 

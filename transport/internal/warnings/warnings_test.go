@@ -8,7 +8,7 @@ import (
 
 	"github.com/hoistflags/hoist/fsm"
 	"github.com/hoistflags/hoist/fsm/model"
-	"github.com/hoistflags/hoist/internal/replay/drift"
+	"github.com/hoistflags/hoist/fsm/replay/drift"
 	"github.com/hoistflags/hoist/transport/internal/problem"
 )
 

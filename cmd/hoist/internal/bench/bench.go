@@ -15,7 +15,7 @@ import (
 	"github.com/hoistflags/hoist/cmd/hoist/internal/input"
 	"github.com/hoistflags/hoist/cmd/hoist/internal/output"
 	"github.com/hoistflags/hoist/cmd/hoist/internal/timing"
-	"github.com/hoistflags/hoist/internal/replay/message"
+	"github.com/hoistflags/hoist/evaluator/message"
 )
 
 // benchmark holds the options that the bench commands share.

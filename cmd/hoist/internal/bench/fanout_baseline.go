@@ -13,12 +13,12 @@ import (
 	"os/exec"
 	"strconv"
 
-	"github.com/hoistflags/hoist/cluster/freeport"
 	"github.com/hoistflags/hoist/cmd/hoist/internal/command"
 	"github.com/hoistflags/hoist/cmd/hoist/internal/output"
 	"github.com/hoistflags/hoist/cmd/hoist/internal/processes"
 	"github.com/hoistflags/hoist/cmd/hoist/internal/remote"
-	"github.com/hoistflags/hoist/internal/replay/message"
+	"github.com/hoistflags/hoist/evaluator/message"
+	"github.com/hoistflags/hoist/internal/system/freeport"
 	"github.com/hoistflags/hoist/internal/system/launcher"
 )
 

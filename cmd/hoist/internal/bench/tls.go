@@ -9,7 +9,7 @@ import (
 	"path/filepath"
 
 	"github.com/hoistflags/hoist/cmd/hoist/internal/processes"
-	"github.com/hoistflags/hoist/transport/certificate"
+	"github.com/hoistflags/hoist/internal/system/certificate"
 	"github.com/hoistflags/hoist/transport/client"
 )
 

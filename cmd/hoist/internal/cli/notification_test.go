@@ -15,7 +15,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/hoistflags/hoist/cmd/hoist/internal/failure"
-	"github.com/hoistflags/hoist/rollout/webhook"
+	"github.com/hoistflags/hoist/internal/notify/webhook"
 )
 
 // Webhook notifications are signed and ordered, and the status shows their delivery.

@@ -6,8 +6,8 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/hoistflags/hoist/internal/definitions/cleanup"
-	"github.com/hoistflags/hoist/internal/replay/message"
+	"github.com/hoistflags/hoist/evaluator/message"
+	"github.com/hoistflags/hoist/fsm/definitions/cleanup"
 	hoistv1 "github.com/hoistflags/hoist/transport/api/hoist/v1"
 )
 

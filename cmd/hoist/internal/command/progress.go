@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"github.com/hoistflags/hoist/cmd/hoist/internal/output"
-	"github.com/hoistflags/hoist/internal/replay/duration"
+	"github.com/hoistflags/hoist/fsm/replay/duration"
 )
 
 // progressDelay is how long work may take before its progress is shown.

@@ -10,8 +10,8 @@ import (
 
 	"github.com/hoistflags/hoist/cmd/hoist/internal/failure"
 	"github.com/hoistflags/hoist/cmd/hoist/internal/input"
-	"github.com/hoistflags/hoist/fsm/zone"
-	"github.com/hoistflags/hoist/internal/replay/duration"
+	"github.com/hoistflags/hoist/fsm/replay/duration"
+	"github.com/hoistflags/hoist/internal/schedules/zone"
 )
 
 // AddTimezoneOption adds --timezone to a command that reads times, unless it has that option.

@@ -16,11 +16,11 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/hoistflags/hoist/cluster/freeport"
 	"github.com/hoistflags/hoist/cmd/hoist/internal/command"
 	"github.com/hoistflags/hoist/cmd/hoist/internal/remote"
 	"github.com/hoistflags/hoist/cmd/hoist/internal/timing"
 	"github.com/hoistflags/hoist/examples"
+	"github.com/hoistflags/hoist/internal/system/freeport"
 	"github.com/hoistflags/hoist/internal/system/launcher"
 	hoistv1 "github.com/hoistflags/hoist/transport/api/hoist/v1"
 )

@@ -15,7 +15,7 @@ import (
 	"github.com/stretchr/testify/require"
 	"go.yaml.in/yaml/v4"
 
-	"github.com/hoistflags/hoist/cluster/freeport"
+	"github.com/hoistflags/hoist/internal/system/freeport"
 )
 
 // chartObject holds the fields that the tests read, of all kinds of objects. It is decoded from JSON, which ignores the case of names.

@@ -10,8 +10,8 @@ import (
 	"github.com/stretchr/testify/require"
 	"go.yaml.in/yaml/v4"
 
-	"github.com/hoistflags/hoist/cluster/freeport"
 	"github.com/hoistflags/hoist/cmd/hoist/internal/hoisttest"
+	"github.com/hoistflags/hoist/internal/system/freeport"
 )
 
 func TestComposeFile_FollowsRunbooks_Long(t *testing.T) {

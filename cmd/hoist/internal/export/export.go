@@ -17,7 +17,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/hoistflags/hoist/fsm/model"
-	"github.com/hoistflags/hoist/rollout/collector"
+	"github.com/hoistflags/hoist/internal/experiment/collector"
 )
 
 // Destination stores exported objects.

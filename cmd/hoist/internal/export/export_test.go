@@ -20,7 +20,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/hoistflags/hoist/fsm/model"
-	"github.com/hoistflags/hoist/rollout/collector"
+	"github.com/hoistflags/hoist/internal/experiment/collector"
 )
 
 var (

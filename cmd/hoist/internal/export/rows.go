@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"github.com/hoistflags/hoist/fsm/model"
-	"github.com/hoistflags/hoist/rollout/collector"
+	"github.com/hoistflags/hoist/internal/experiment/collector"
 )
 
 // timeLayout has a fixed width, so that warehouses infer one type for the column.

@@ -7,8 +7,8 @@ import (
 
 	"github.com/hoistflags/hoist/evaluator"
 	"github.com/hoistflags/hoist/fsm"
-	"github.com/hoistflags/hoist/fsm/manifest"
 	"github.com/hoistflags/hoist/fsm/model"
+	"github.com/hoistflags/hoist/internal/manifest"
 )
 
 // IsMissingReference reports whether a problem code means that a segment or prerequisite does not exist.

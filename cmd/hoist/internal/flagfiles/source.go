@@ -17,12 +17,12 @@ import (
 	"github.com/hoistflags/hoist/cmd/hoist/internal/command"
 	"github.com/hoistflags/hoist/cmd/hoist/internal/failure"
 	"github.com/hoistflags/hoist/cmd/hoist/internal/output"
+	"github.com/hoistflags/hoist/evaluator/message"
 	"github.com/hoistflags/hoist/fsm"
-	"github.com/hoistflags/hoist/fsm/manifest"
-	"github.com/hoistflags/hoist/fsm/manifest/cloudbees"
 	"github.com/hoistflags/hoist/fsm/model"
 	"github.com/hoistflags/hoist/internal/format/phrase"
-	"github.com/hoistflags/hoist/internal/replay/message"
+	"github.com/hoistflags/hoist/internal/importer/cloudbees"
+	"github.com/hoistflags/hoist/internal/manifest"
 	hoistv1 "github.com/hoistflags/hoist/transport/api/hoist/v1"
 )
 

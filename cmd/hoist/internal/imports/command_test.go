@@ -102,7 +102,7 @@ func TestImport_LosesNothingWithoutExplicitOption(t *testing.T) {
 func TestImport_ServerAcceptsEveryImportersOutput(t *testing.T) {
 	StartDevServer(t)
 	for system, file := range map[string]string{"launchdarkly": "", "unleash": "", "flagd": "-v2", "growthbook": "-v1", "flagsmith": ""} {
-		data, err := os.ReadFile("../../../../fsm/manifest/importer/testdata/recorded/" + system + file + ".jsonl")
+		data, err := os.ReadFile("../../../../internal/importer/testdata/recorded/" + system + file + ".jsonl")
 		require.NoError(t, err)
 		var head struct{ Document json.RawMessage }
 		require.NoError(t, json.NewDecoder(bytes.NewReader(data)).Decode(&head))

@@ -13,9 +13,9 @@ import (
 
 	"github.com/hoistflags/hoist/cmd/hoist/internal/failure"
 	"github.com/hoistflags/hoist/evaluator"
-	"github.com/hoistflags/hoist/fsm/manifest"
-	"github.com/hoistflags/hoist/fsm/manifest/importer"
-	"github.com/hoistflags/hoist/internal/replay/message"
+	"github.com/hoistflags/hoist/evaluator/message"
+	"github.com/hoistflags/hoist/internal/importer"
+	"github.com/hoistflags/hoist/internal/manifest"
 )
 
 // maxLine is the maximum length of a line in bytes. It exceeds the largest context that a server accepts.

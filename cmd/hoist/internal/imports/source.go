@@ -14,8 +14,8 @@ import (
 	"github.com/BurntSushi/toml"
 
 	"github.com/hoistflags/hoist/cmd/hoist/internal/failure"
-	"github.com/hoistflags/hoist/fsm/manifest"
-	"github.com/hoistflags/hoist/fsm/manifest/importer"
+	"github.com/hoistflags/hoist/internal/importer"
+	"github.com/hoistflags/hoist/internal/manifest"
 )
 
 // maxDocument is the maximum size of a source document in bytes.

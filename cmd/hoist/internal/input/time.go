@@ -8,9 +8,9 @@ import (
 	"strings"
 	"time"
 
-	"github.com/hoistflags/hoist/fsm/zone"
-	"github.com/hoistflags/hoist/internal/replay/duration"
+	"github.com/hoistflags/hoist/fsm/replay/duration"
 	"github.com/hoistflags/hoist/internal/schedules/calendar"
+	"github.com/hoistflags/hoist/internal/schedules/zone"
 )
 
 // TimeUse is what an option does with a time. It decides the meaning of a duration and of a date.

@@ -6,7 +6,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/hoistflags/hoist/fsm/zone"
+	"github.com/hoistflags/hoist/internal/schedules/zone"
 )
 
 var testNow = time.Date(2026, 11, 21, 23, 30, 0, 0, time.FixedZone("", -5*3600))

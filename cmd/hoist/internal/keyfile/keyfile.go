@@ -13,7 +13,7 @@ import (
 	"unicode/utf8"
 
 	"github.com/hoistflags/hoist/evaluator"
-	"github.com/hoistflags/hoist/internal/replay/message"
+	"github.com/hoistflags/hoist/evaluator/message"
 )
 
 // Options correspond to the command-line options that error messages name. The zero value detects everything.

@@ -14,7 +14,7 @@ import (
 	"unicode/utf8"
 
 	"github.com/hoistflags/hoist/cmd/hoist/internal/input"
-	"github.com/hoistflags/hoist/fsm/manifest"
+	"github.com/hoistflags/hoist/internal/manifest"
 )
 
 const noDelimiter = "none"

@@ -9,7 +9,7 @@ import (
 	"strings"
 	"unicode"
 
-	"github.com/hoistflags/hoist/internal/replay/message"
+	"github.com/hoistflags/hoist/evaluator/message"
 )
 
 // headerRows is how many rows are searched for a header below titles, and how many are compared with a suspected header.

@@ -9,7 +9,7 @@ import (
 
 	"github.com/hoistflags/hoist/cmd/hoist/internal/command"
 	"github.com/hoistflags/hoist/cmd/hoist/internal/flagfiles"
-	"github.com/hoistflags/hoist/internal/replay/drift"
+	"github.com/hoistflags/hoist/fsm/replay/drift"
 	hoistv1 "github.com/hoistflags/hoist/transport/api/hoist/v1"
 	"github.com/hoistflags/hoist/transport/client"
 )

@@ -8,7 +8,7 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/hoistflags/hoist/fsm/manifest"
+	"github.com/hoistflags/hoist/internal/manifest"
 )
 
 // kubectl, Helm and the API server parse YAML 1.1, in which words such as y, no and off are booleans, also as keys. The operator receives

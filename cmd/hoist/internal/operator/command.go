@@ -16,7 +16,7 @@ import (
 	"github.com/hoistflags/hoist/cmd/hoist/internal/failure"
 	"github.com/hoistflags/hoist/cmd/hoist/internal/input"
 	"github.com/hoistflags/hoist/cmd/hoist/internal/remote"
-	"github.com/hoistflags/hoist/transport/kube"
+	"github.com/hoistflags/hoist/internal/system/kube"
 )
 
 // Command returns "hoist operator".

@@ -16,7 +16,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/hoistflags/hoist/cmd/hoist/internal/hoisttest"
-	"github.com/hoistflags/hoist/transport/kube/kubetest"
+	"github.com/hoistflags/hoist/internal/system/kube/kubetest"
 )
 
 const repositoryRoot = "../../../../"

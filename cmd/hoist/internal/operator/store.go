@@ -19,7 +19,7 @@ import (
 	"k8s.io/client-go/dynamic"
 
 	"github.com/hoistflags/hoist/cmd/hoist/internal/failure"
-	"github.com/hoistflags/hoist/transport/kube"
+	"github.com/hoistflags/hoist/internal/system/kube"
 )
 
 var resource = schema.GroupVersionResource{Group: "hoistflags.github.io", Version: "v1", Resource: "flagsets"}

@@ -11,7 +11,7 @@ import (
 
 	"go.yaml.in/yaml/v4"
 
-	"github.com/hoistflags/hoist/internal/replay/duration"
+	"github.com/hoistflags/hoist/fsm/replay/duration"
 )
 
 // oneLine escapes untrusted text for one line of a terminal. Otherwise the author of a title or value could forge table rows, clear the

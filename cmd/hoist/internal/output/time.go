@@ -5,8 +5,8 @@ import (
 
 	"google.golang.org/protobuf/types/known/timestamppb"
 
-	"github.com/hoistflags/hoist/fsm/zone"
-	"github.com/hoistflags/hoist/internal/replay/duration"
+	"github.com/hoistflags/hoist/fsm/replay/duration"
+	"github.com/hoistflags/hoist/internal/schedules/zone"
 )
 
 // timeLayout has no space before the UTC offset, so scripts that split a table at spaces see two fields. Options accept this format.

@@ -5,7 +5,7 @@ import (
 	"fmt"
 	"strings"
 
-	"github.com/hoistflags/hoist/fsm/zone"
+	"github.com/hoistflags/hoist/internal/schedules/zone"
 	hoistv1 "github.com/hoistflags/hoist/transport/api/hoist/v1"
 )
 

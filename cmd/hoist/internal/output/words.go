@@ -9,8 +9,8 @@ import (
 	"google.golang.org/protobuf/types/known/structpb"
 	"google.golang.org/protobuf/types/known/timestamppb"
 
+	"github.com/hoistflags/hoist/evaluator/message"
 	"github.com/hoistflags/hoist/internal/format/shellword"
-	"github.com/hoistflags/hoist/internal/replay/message"
 )
 
 // Ago words a past time relative to now, such as "2 h ago". After 30 days it returns the date.

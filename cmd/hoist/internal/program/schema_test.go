@@ -14,7 +14,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/hoistflags/hoist/cmd/hoist/internal/failure"
-	"github.com/hoistflags/hoist/fsm/manifest"
+	"github.com/hoistflags/hoist/internal/manifest"
 )
 
 // compileSchemas compiles the output of "hoist schema" by its argument, which also validates it against the metaschema.
@@ -84,7 +84,7 @@ func TestSchema_AcceptsEveryExample(t *testing.T) {
 			examples[strings.ReplaceAll(block[1]+block[2], "[…]", "[]")] = page
 		}
 	}
-	for _, pattern := range []string{"examples/*/*.yaml", "cmd/hoist/internal/cli/filecmd/starter/*.yaml", "fsm/manifest/testdata/*.yaml",
+	for _, pattern := range []string{"examples/*/*.yaml", "cmd/hoist/internal/cli/filecmd/starter/*.yaml", "internal/manifest/testdata/*.yaml",
 		"conformance/released/script/[cf]*.yaml", "conformance/released/script/plans/*.yaml"} {
 		paths, err := filepath.Glob(repositoryRoot + pattern)
 		require.NoError(t, err)

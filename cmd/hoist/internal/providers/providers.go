@@ -9,8 +9,8 @@ import (
 
 	"github.com/hoistflags/hoist/fsm/model"
 	"github.com/hoistflags/hoist/rollout"
-	"github.com/hoistflags/hoist/rollout/prometheus"
-	"github.com/hoistflags/hoist/rollout/web"
+	"github.com/hoistflags/hoist/rollout/provider/prometheus"
+	"github.com/hoistflags/hoist/rollout/provider/web"
 )
 
 // client queries one provider.

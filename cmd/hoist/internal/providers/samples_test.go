@@ -16,7 +16,7 @@ import (
 	"github.com/hoistflags/hoist/fsm/model"
 	"github.com/hoistflags/hoist/internal/leader/querywindow"
 	"github.com/hoistflags/hoist/rollout"
-	"github.com/hoistflags/hoist/rollout/access"
+	"github.com/hoistflags/hoist/rollout/provider/access"
 )
 
 var (

@@ -18,10 +18,10 @@ import (
 	"github.com/hoistflags/hoist/cmd/hoist/internal/failure"
 	"github.com/hoistflags/hoist/cmd/hoist/internal/input"
 	"github.com/hoistflags/hoist/internal/format/knownfields"
-	"github.com/hoistflags/hoist/internal/system/workload"
 	hoistv1 "github.com/hoistflags/hoist/transport/api/hoist/v1"
 	"github.com/hoistflags/hoist/transport/api/hoist/v1/hoistv1connect"
 	"github.com/hoistflags/hoist/transport/client"
+	"github.com/hoistflags/hoist/transport/workload"
 )
 
 // Defaults for values that no option, variable or configuration file sets.

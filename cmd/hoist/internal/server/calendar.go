@@ -2,7 +2,7 @@ package server
 
 import (
 	"time"
-	_ "time/tzdata" // so that TZ works on a machine without time zones; schedules use those of fsm/zone
+	_ "time/tzdata" // so that TZ works on a machine without time zones; schedules use those of internal/schedules/zone
 
 	"github.com/hoistflags/hoist/rollout"
 )

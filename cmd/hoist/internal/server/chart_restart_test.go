@@ -9,7 +9,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/hoistflags/hoist/transport/kube/kubetest"
+	"github.com/hoistflags/hoist/internal/system/kube/kubetest"
 )
 
 func TestChart_RejectsRestartWhileAPodIsNotReady_Long(t *testing.T) {

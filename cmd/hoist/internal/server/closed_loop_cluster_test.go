@@ -18,8 +18,8 @@ import (
 	"github.com/hoistflags/hoist/fsm"
 	"github.com/hoistflags/hoist/fsm/model"
 	"github.com/hoistflags/hoist/internal/admission/changecheck"
+	"github.com/hoistflags/hoist/internal/experiment/collector"
 	"github.com/hoistflags/hoist/rollout"
-	"github.com/hoistflags/hoist/rollout/collector"
 	"github.com/hoistflags/hoist/transport"
 	"github.com/hoistflags/hoist/transport/client"
 	"github.com/hoistflags/hoist/transport/service"
@@ -171,12 +171,12 @@ func startSimulatedCluster(t *testing.T, version int, metricSource *application)
 	var upstream *http.Client
 	c.edgeLink, upstream = c.serveInMemory(c.api)
 	controller := &rollout.Controller{
-		Store:     store,
-		Cluster:   c.log,
-		Clients:   c.api,
-		Sources:   sources,
-		Audience:  &c.pager,
-		Messenger: &c.pager,
+		Store:    store,
+		Cluster:  c.log,
+		Clients:  c.api,
+		Sources:  sources,
+		Audience: &c.pager,
+		Notifier: &c.pager,
 	}
 	var running sync.WaitGroup
 	running.Go(func() { controller.Run(t.Context()) })

@@ -15,7 +15,7 @@ import (
 	"github.com/hoistflags/hoist/evaluator"
 	"github.com/hoistflags/hoist/fsm"
 	"github.com/hoistflags/hoist/fsm/model"
-	"github.com/hoistflags/hoist/rollout"
+	"github.com/hoistflags/hoist/internal/notify"
 )
 
 // This file has the closed-loop releases of several teams, whose guards overlap each other or an outage. Their metric has scrapes, and
@@ -35,8 +35,8 @@ type guardPager struct {
 
 func (p *guardPager) Listens() bool { return p.isEnabled.Load() }
 
-func (p *guardPager) Listeners(e *rollout.Event) []string {
-	if rollout.SeverityOf(e.Type) != rollout.Critical {
+func (p *guardPager) Listeners(e *notify.Event) []string {
+	if notify.SeverityOf(e.Type) != notify.Critical {
 		return nil
 	}
 	return []string{"pager"}

@@ -20,7 +20,7 @@ import (
 	"github.com/hoistflags/hoist/cmd/hoist/internal/hoisttest"
 	"github.com/hoistflags/hoist/fsm"
 	"github.com/hoistflags/hoist/fsm/model"
-	"github.com/hoistflags/hoist/internal/replay/stateversion"
+	"github.com/hoistflags/hoist/fsm/replay/stateversion"
 )
 
 // The closed-loop test runs seeded releases through the real CLI, and computes the metrics from what users are served. See "The closed

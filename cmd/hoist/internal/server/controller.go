@@ -18,10 +18,11 @@ import (
 	"github.com/hoistflags/hoist/cmd/hoist/internal/providers"
 	"github.com/hoistflags/hoist/fsm"
 	"github.com/hoistflags/hoist/fsm/model"
+	"github.com/hoistflags/hoist/internal/notify"
+	"github.com/hoistflags/hoist/internal/notify/webhook"
 	"github.com/hoistflags/hoist/internal/system/outbound"
 	"github.com/hoistflags/hoist/rollout"
-	"github.com/hoistflags/hoist/rollout/access"
-	"github.com/hoistflags/hoist/rollout/webhook"
+	"github.com/hoistflags/hoist/rollout/provider/access"
 	"github.com/hoistflags/hoist/transport/signon"
 )
 
@@ -140,16 +141,16 @@ func loadIntegrations(webhooksFile, metricsFile string) (*loadedIntegrations, er
 	return l, err
 }
 
-// Deliver sends a notification to its webhook. It implements rollout.Notifier.
+// Deliver sends a notification to its webhook. It implements notify.Notifier.
 func (i *integrations) Deliver(ctx context.Context, n *fsm.Notification) error {
 	return i.current.Load().receivers.Deliver(ctx, n)
 }
 
-// Listens reports whether any webhook subscribes to change events. With Listeners it implements rollout.Audience.
+// Listens reports whether any webhook subscribes to change events. With Listeners it implements notify.Audience.
 func (i *integrations) Listens() bool { return i.current.Load().receivers.Listens() }
 
 // Listeners returns the names of the webhooks that subscribe to the event.
-func (i *integrations) Listeners(e *rollout.Event) []string {
+func (i *integrations) Listeners(e *notify.Event) []string {
 	return i.current.Load().receivers.Listeners(e)
 }
 
@@ -309,7 +310,7 @@ func (i *Instance) startController(store *fsm.Store, c *integrations, meters rol
 		Clients:   i.api,
 		Meters:    meters,
 		Logger:    i.logger,
-		Messenger: c,
+		Notifier:  c,
 		Audience:  c,
 		Sources:   providers.Open(c),
 		PublicURL: publicURL,

@@ -26,9 +26,9 @@ import (
 	"github.com/hoistflags/hoist/cmd/hoist/internal/failure"
 	"github.com/hoistflags/hoist/cmd/hoist/internal/input"
 	"github.com/hoistflags/hoist/cmd/hoist/internal/remote"
+	"github.com/hoistflags/hoist/internal/system/certificate"
 	"github.com/hoistflags/hoist/transport"
 	"github.com/hoistflags/hoist/transport/auth"
-	"github.com/hoistflags/hoist/transport/certificate"
 	"github.com/hoistflags/hoist/transport/client"
 	"github.com/hoistflags/hoist/transport/federation"
 )

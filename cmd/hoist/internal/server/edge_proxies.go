@@ -14,13 +14,13 @@ import (
 	"github.com/hoistflags/hoist/cmd/hoist/internal/failure"
 	"github.com/hoistflags/hoist/fsm"
 	"github.com/hoistflags/hoist/fsm/model"
-	"github.com/hoistflags/hoist/rollout/proxy"
-	"github.com/hoistflags/hoist/rollout/proxy/gateway"
-	"github.com/hoistflags/hoist/rollout/proxy/xds"
+	"github.com/hoistflags/hoist/internal/proxy"
+	"github.com/hoistflags/hoist/internal/proxy/gateway"
+	"github.com/hoistflags/hoist/internal/proxy/xds"
+	"github.com/hoistflags/hoist/internal/system/certificate"
+	"github.com/hoistflags/hoist/internal/system/kube"
 	"github.com/hoistflags/hoist/transport"
 	hoistv1 "github.com/hoistflags/hoist/transport/api/hoist/v1"
-	"github.com/hoistflags/hoist/transport/certificate"
-	"github.com/hoistflags/hoist/transport/kube"
 	"github.com/hoistflags/hoist/transport/wire"
 )
 

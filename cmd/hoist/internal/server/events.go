@@ -16,8 +16,8 @@ import (
 	"github.com/hoistflags/hoist/cmd/hoist/internal/export"
 	"github.com/hoistflags/hoist/fsm"
 	"github.com/hoistflags/hoist/fsm/model"
-	"github.com/hoistflags/hoist/rollout/collector"
-	promsource "github.com/hoistflags/hoist/rollout/prometheus"
+	"github.com/hoistflags/hoist/internal/experiment/collector"
+	promsource "github.com/hoistflags/hoist/rollout/provider/prometheus"
 	hoistv1 "github.com/hoistflags/hoist/transport/api/hoist/v1"
 )
 

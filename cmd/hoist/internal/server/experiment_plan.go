@@ -5,7 +5,7 @@ import (
 	"math"
 
 	"github.com/hoistflags/hoist/fsm/model"
-	"github.com/hoistflags/hoist/rollout/experiment"
+	"github.com/hoistflags/hoist/internal/experiment"
 	hoistv1 "github.com/hoistflags/hoist/transport/api/hoist/v1"
 )
 

@@ -14,9 +14,9 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/hoistflags/hoist/cluster"
-	"github.com/hoistflags/hoist/cluster/freeport"
 	"github.com/hoistflags/hoist/cmd/hoist/internal/failure"
 	"github.com/hoistflags/hoist/cmd/hoist/internal/hoisttest"
+	"github.com/hoistflags/hoist/internal/system/freeport"
 )
 
 // startPrometheusWithErrorRates starts a real Prometheus with data for the next hour, in which 1 % of requests fail with red and 3 % with

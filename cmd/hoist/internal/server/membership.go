@@ -7,8 +7,8 @@ import (
 
 	"github.com/hoistflags/hoist/cluster"
 	"github.com/hoistflags/hoist/cmd/hoist/internal/export"
+	"github.com/hoistflags/hoist/internal/system/certificate"
 	hoistv1 "github.com/hoistflags/hoist/transport/api/hoist/v1"
-	"github.com/hoistflags/hoist/transport/certificate"
 	"github.com/hoistflags/hoist/transport/service"
 )
 

@@ -14,10 +14,10 @@ import (
 	"github.com/hoistflags/hoist/cmd/hoist/internal/input"
 	"github.com/hoistflags/hoist/evaluator"
 	"github.com/hoistflags/hoist/fsm"
-	"github.com/hoistflags/hoist/fsm/manifest"
+	"github.com/hoistflags/hoist/internal/manifest"
+	"github.com/hoistflags/hoist/internal/notify/webhook"
 	"github.com/hoistflags/hoist/internal/system/outbound"
 	"github.com/hoistflags/hoist/internal/system/secrets"
-	"github.com/hoistflags/hoist/rollout/webhook"
 )
 
 const allowlistHelp = "private or loopback destinations that notification targets may use: IP addresses, CIDR ranges, host names or *.DOMAIN, separated by commas"
@@ -88,7 +88,7 @@ func (i *integrations) CheckTarget(settings *fsm.NotificationSettings, url, secr
 	return i.targets.Load().sender.Check(settings, url, secret)
 }
 
-// DeliverTo sends a notification to a notification target. It implements rollout.TargetNotifier.
+// DeliverTo sends a notification to a notification target. It implements notify.TargetNotifier.
 func (i *integrations) DeliverTo(ctx context.Context, to *fsm.NotificationTarget, n *fsm.Notification) (int, error) {
 	return i.targets.Load().sender.DeliverTo(ctx, to, n)
 }

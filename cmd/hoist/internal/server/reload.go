@@ -12,7 +12,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/hoistflags/hoist/cmd/hoist/internal/command"
-	"github.com/hoistflags/hoist/transport/certificate"
+	"github.com/hoistflags/hoist/internal/system/certificate"
 )
 
 // notifySIGHUP delivers SIGHUP signals until stop is called. Daemons treat SIGHUP as a reload request. A closed terminal also sends it,

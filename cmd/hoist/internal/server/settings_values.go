@@ -8,8 +8,8 @@ import (
 	"time"
 
 	"github.com/hoistflags/hoist/cmd/hoist/internal/failure"
+	"github.com/hoistflags/hoist/fsm/replay/duration"
 	"github.com/hoistflags/hoist/internal/admission/quota"
-	"github.com/hoistflags/hoist/internal/replay/duration"
 )
 
 // diskSizes holds disk_reserve and disk_ballast in bytes. As in cluster.Config, a negative ballast means none.

@@ -5,7 +5,7 @@ import (
 
 	"github.com/hoistflags/hoist/cmd/hoist/internal/failure"
 	"github.com/hoistflags/hoist/cmd/hoist/internal/remote"
-	"github.com/hoistflags/hoist/transport/certificate"
+	"github.com/hoistflags/hoist/internal/system/certificate"
 )
 
 // The values of tls_min_version.

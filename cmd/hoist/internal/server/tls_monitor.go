@@ -7,7 +7,7 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
-	"github.com/hoistflags/hoist/transport/certificate"
+	"github.com/hoistflags/hoist/internal/system/certificate"
 )
 
 // monitorTLS exports the certificate's expiry time and the failed handshakes as metrics, and logs a daily warning once renewal is due.

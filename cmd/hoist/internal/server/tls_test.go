@@ -19,8 +19,8 @@ import (
 	"github.com/hoistflags/hoist/cmd/hoist/internal/failure"
 	"github.com/hoistflags/hoist/cmd/hoist/internal/hoisttest"
 	"github.com/hoistflags/hoist/evaluator"
+	"github.com/hoistflags/hoist/internal/system/certificate"
 	hoistv1 "github.com/hoistflags/hoist/transport/api/hoist/v1"
-	"github.com/hoistflags/hoist/transport/certificate"
 	"github.com/hoistflags/hoist/transport/client"
 )
 

@@ -14,9 +14,9 @@ import (
 	"github.com/go-json-experiment/json"
 
 	"github.com/hoistflags/hoist/evaluator"
-	"github.com/hoistflags/hoist/internal/definitions/merge"
-	"github.com/hoistflags/hoist/internal/definitions/revival"
-	"github.com/hoistflags/hoist/internal/replay/enddate"
+	"github.com/hoistflags/hoist/fsm/definitions/merge"
+	"github.com/hoistflags/hoist/fsm/definitions/revival"
+	"github.com/hoistflags/hoist/fsm/replay/enddate"
 	hoistv1 "github.com/hoistflags/hoist/transport/api/hoist/v1"
 )
 

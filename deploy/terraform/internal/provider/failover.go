@@ -15,8 +15,8 @@ import (
 
 	"github.com/hoistflags/hoist/fsm/model"
 	"github.com/hoistflags/hoist/internal/format/knownfields"
-	"github.com/hoistflags/hoist/internal/system/workload"
 	hoistv1 "github.com/hoistflags/hoist/transport/api/hoist/v1"
+	"github.com/hoistflags/hoist/transport/workload"
 )
 
 // placeholderURL is the base URL of the API clients. failover.Do replaces it with the server of the attempt.

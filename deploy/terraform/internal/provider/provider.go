@@ -20,10 +20,10 @@ import (
 	"github.com/hashicorp/terraform-plugin-framework/resource"
 	"github.com/hashicorp/terraform-plugin-framework/types"
 
-	"github.com/hoistflags/hoist/internal/replay/duration"
-	"github.com/hoistflags/hoist/internal/system/workload"
+	"github.com/hoistflags/hoist/fsm/replay/duration"
 	hoistv1 "github.com/hoistflags/hoist/transport/api/hoist/v1"
 	"github.com/hoistflags/hoist/transport/client"
+	"github.com/hoistflags/hoist/transport/workload"
 )
 
 // Serve runs the provider as a plugin until Terraform stops it.

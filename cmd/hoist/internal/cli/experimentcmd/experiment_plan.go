@@ -10,7 +10,7 @@ import (
 	"github.com/hoistflags/hoist/cmd/hoist/internal/command"
 	"github.com/hoistflags/hoist/cmd/hoist/internal/failure"
 	"github.com/hoistflags/hoist/cmd/hoist/internal/input"
-	"github.com/hoistflags/hoist/rollout/experiment"
+	"github.com/hoistflags/hoist/internal/experiment"
 )
 
 // experimentSize is the result of the planner. The caller sets either Change or Days, and solve computes the rest.

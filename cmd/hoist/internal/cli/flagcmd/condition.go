@@ -13,9 +13,9 @@ import (
 
 	"github.com/hoistflags/hoist/cmd/hoist/internal/output"
 	"github.com/hoistflags/hoist/evaluator"
-	"github.com/hoistflags/hoist/internal/definitions/lint"
-	"github.com/hoistflags/hoist/internal/definitions/merge"
-	"github.com/hoistflags/hoist/internal/replay/stringop"
+	"github.com/hoistflags/hoist/evaluator/stringop"
+	"github.com/hoistflags/hoist/fsm/definitions/lint"
+	"github.com/hoistflags/hoist/fsm/definitions/merge"
 )
 
 const conditionExample = "--if 'plan in pro,team' --if 'app_version semver-gte 3.2.0' --if 'segment beta-testers'"

@@ -14,8 +14,8 @@ import (
 	"github.com/hoistflags/hoist/cmd/hoist/internal/output"
 	"github.com/hoistflags/hoist/cmd/hoist/internal/remote"
 	"github.com/hoistflags/hoist/evaluator"
-	"github.com/hoistflags/hoist/internal/replay/duration"
-	"github.com/hoistflags/hoist/internal/replay/enddate"
+	"github.com/hoistflags/hoist/fsm/replay/duration"
+	"github.com/hoistflags/hoist/fsm/replay/enddate"
 	hoistv1 "github.com/hoistflags/hoist/transport/api/hoist/v1"
 )
 

@@ -6,7 +6,7 @@ import (
 	"slices"
 
 	"github.com/hoistflags/hoist/evaluator"
-	"github.com/hoistflags/hoist/internal/replay/enddate"
+	"github.com/hoistflags/hoist/fsm/replay/enddate"
 	hoistv1 "github.com/hoistflags/hoist/transport/api/hoist/v1"
 )
 

@@ -13,7 +13,7 @@ import (
 	"github.com/hoistflags/hoist/cmd/hoist/internal/command"
 	"github.com/hoistflags/hoist/cmd/hoist/internal/failure"
 	"github.com/hoistflags/hoist/evaluator"
-	"github.com/hoistflags/hoist/internal/definitions/merge"
+	"github.com/hoistflags/hoist/fsm/definitions/merge"
 	hoistv1 "github.com/hoistflags/hoist/transport/api/hoist/v1"
 )
 

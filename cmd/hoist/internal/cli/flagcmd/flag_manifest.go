@@ -10,9 +10,9 @@ import (
 	"github.com/hoistflags/hoist/cmd/hoist/internal/failure"
 	"github.com/hoistflags/hoist/cmd/hoist/internal/flagfiles"
 	"github.com/hoistflags/hoist/evaluator"
+	"github.com/hoistflags/hoist/evaluator/message"
 	"github.com/hoistflags/hoist/fsm/model"
 	"github.com/hoistflags/hoist/internal/format/flagmanifest"
-	"github.com/hoistflags/hoist/internal/replay/message"
 )
 
 func flagManifestCommand(a *command.App) *cobra.Command {

@@ -10,7 +10,7 @@ import (
 	"github.com/hoistflags/hoist/cmd/hoist/internal/command"
 	"github.com/hoistflags/hoist/cmd/hoist/internal/output"
 	"github.com/hoistflags/hoist/cmd/hoist/internal/remote"
-	"github.com/hoistflags/hoist/internal/definitions/cleanup"
+	"github.com/hoistflags/hoist/fsm/definitions/cleanup"
 	hoistv1 "github.com/hoistflags/hoist/transport/api/hoist/v1"
 )
 

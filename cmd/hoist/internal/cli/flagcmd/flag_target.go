@@ -18,9 +18,9 @@ import (
 	"github.com/hoistflags/hoist/cmd/hoist/internal/output"
 	"github.com/hoistflags/hoist/evaluator"
 	"github.com/hoistflags/hoist/fsm"
+	"github.com/hoistflags/hoist/fsm/definitions/merge"
 	"github.com/hoistflags/hoist/fsm/model"
-	"github.com/hoistflags/hoist/internal/definitions/merge"
-	"github.com/hoistflags/hoist/internal/replay/enddate"
+	"github.com/hoistflags/hoist/fsm/replay/enddate"
 	"github.com/hoistflags/hoist/transport/client"
 )
 

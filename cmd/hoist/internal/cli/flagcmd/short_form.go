@@ -12,10 +12,10 @@ import (
 
 	"github.com/hoistflags/hoist/evaluator"
 	"github.com/hoistflags/hoist/fsm"
-	"github.com/hoistflags/hoist/fsm/manifest"
 	"github.com/hoistflags/hoist/fsm/model"
+	"github.com/hoistflags/hoist/fsm/replay/flagrule"
 	"github.com/hoistflags/hoist/internal/explain/sentence"
-	"github.com/hoistflags/hoist/internal/replay/flagrule"
+	"github.com/hoistflags/hoist/internal/manifest"
 )
 
 // encodeShortForm returns a flag file with one flag. It omits the ranges of splits, which follow from the weights; see restoreLayout.

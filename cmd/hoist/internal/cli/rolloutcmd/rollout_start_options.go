@@ -14,8 +14,8 @@ import (
 	"github.com/hoistflags/hoist/cmd/hoist/internal/remote"
 	"github.com/hoistflags/hoist/evaluator"
 	"github.com/hoistflags/hoist/fsm/model"
+	"github.com/hoistflags/hoist/fsm/replay/rolloutrule"
 	"github.com/hoistflags/hoist/internal/explain/sentence"
-	"github.com/hoistflags/hoist/internal/replay/rolloutrule"
 	hoistv1 "github.com/hoistflags/hoist/transport/api/hoist/v1"
 )
 

@@ -1,0 +1,29 @@
+// Package experiment turns the totals of an experiment or a rollout into verdicts, intervals and summaries, and plans sample sizes.
+//
+// All of them come from one sequential test, so results stay valid however often they are read.
+package experiment
+
+import (
+	"github.com/hoistflags/hoist/fsm/model"
+	"github.com/hoistflags/hoist/internal/experiment/sequential"
+)
+
+// Alpha is the probability that the primary metric of an experiment without any effect ever becomes significant.
+const Alpha = sequential.Alpha
+
+// Evidence writes into a block how it changes the evidence about each treatment, and which verdicts latch with it. before is the metric
+// without the block. It is tested as the primary metric of an experiment without a planned size.
+func Evidence(before model.MetricOutcomes, block *model.OutcomeBlock) {
+	test := sequential.ForPrimary(&before.Metric, len(before.Arms)-1, 0)
+	sequential.Score(before, block, func(int) sequential.Test { return test })
+}
+
+// armValue returns the rate or the mean of an arm; 0 if it has no users.
+func armValue(kind model.OutcomeKind, c model.OutcomeCount) float64 {
+	if kind.IsRate() {
+		return float64(c.Events) / float64(max(c.People, 1))
+	}
+	return c.Sum / float64(max(c.People, 1))
+}
+
+func fractionOf(p model.Percent) float64 { return float64(p) / float64(model.All) }

@@ -1,0 +1,193 @@
+package manifest
+
+import (
+	"bytes"
+	"runtime"
+	"slices"
+	"sync"
+	"unicode/utf8"
+
+	"go.yaml.in/yaml/v4"
+
+	"github.com/hoistflags/hoist/evaluator"
+	"github.com/hoistflags/hoist/fsm/definitions/lint"
+	"github.com/hoistflags/hoist/fsm/model"
+	"github.com/hoistflags/hoist/internal/format/shortform"
+)
+
+// This file is the fast path for large files. The YAML library uses one core and allocates a node per token, so a file that consists of
+// simple lists is split into items, which are parsed in parallel and without nodes. The result is always the same as the library's: an item
+// that is unusual or has a finding goes to the library, and so does the whole file if an item cannot be parsed in isolation. FuzzPlain
+// checks that both paths agree.
+
+// listItem is one flag, segment or schedule of a file.
+type listItem struct {
+	kind   model.ObjectKind
+	index  int      // index in its list
+	start  position // after its dash, or at its opening brace
+	text   []byte   // source lines
+	isJSON bool     // the file is in JSON syntax
+
+	// Parsing sets one of these, or none if the item cannot be parsed in isolation.
+	flag    *evaluator.Flag
+	segment *evaluator.Segment
+	node    *yaml.Node
+}
+
+// parseFastPath parses a source item by item. If it returns false, it has added nothing and the library must parse the whole source.
+func (p *parser) parseFastPath(data []byte) bool {
+	data = trimBOM(data)
+	if !isPrintable(data) {
+		return false
+	}
+	if bytes.IndexByte(data, '\r') >= 0 {
+		data = bytes.ReplaceAll(data, []byte("\r\n"), []byte("\n"))
+	}
+	cut := cutItems
+	if startsWithBrace(data) {
+		cut = cutJSON
+	}
+	items, lists := cut(data)
+	if len(items) == 0 || !readItems(items) {
+		return false
+	}
+	p.content.StatesSchedules = p.content.StatesSchedules || slices.Contains(lists, objectSchedule)
+	p.content.StatesTemplates = p.content.StatesTemplates || slices.Contains(lists, model.ObjectTemplate)
+	p.objects = slices.Grow(p.objects, len(items))
+	for _, it := range items {
+		o := parsedObject{file: p.file, kind: it.kind, position: it.start}
+		switch {
+		case it.flag != nil:
+			o.key = it.flag.Key
+			p.addDefinition(o, it.flag, nil)
+		case it.segment != nil:
+			o.key = it.segment.Key
+			p.addDefinition(o, nil, it.segment)
+		default:
+			o.key, o.node, o.position = keyOf(it.node, it.index), it.node, nodePosition(it.node)
+			p.parseObject(o)
+		}
+	}
+	return true
+}
+
+// isPrintable reports whether data is UTF-8 without characters that YAML forbids, and whether all its lines end in LF or CRLF.
+func isPrintable(data []byte) bool {
+	for i := 0; i < len(data); i++ {
+		if c := data[i]; c >= ' ' && c <= '~' || c == '\n' || c == '\t' || bytes.HasPrefix(data[i:], []byte("\r\n")) {
+			continue
+		}
+		r, size := utf8.DecodeRune(data[i:])
+		if r < '\u00a0' || r == '\u2028' || r == '\u2029' || r == '\ufeff' || r >= utf8.RuneError && r <= '\uffff' {
+			return false
+		}
+		i += size - 1
+	}
+	return true
+}
+
+// cutItems splits a document into items at their dashes, and returns the kinds of its lists. It returns nil for any other document shape.
+func cutItems(data []byte) (items []listItem, lists []model.ObjectKind) {
+	number, index, dashes := 0, 0, 0 // dashes is the indentation of the current list
+	begin, end := 0, 0               // offsets of the last item in data
+	for line := range bytes.Lines(data) {
+		number, end = number+1, end+len(line)
+		rest := bytes.TrimLeft(line, " ")
+		switch indent := len(line) - len(rest); {
+		case endOfLine(rest), number == 1 && string(line) == "---\n":
+		case rest[0] == '\t':
+			return nil, nil
+		case len(lists) > 0 && hasDash(rest) && (index == 0 || indent == dashes):
+			column := len(line) - len(bytes.TrimLeft(rest[1:], " ")) + 1
+			items = append(items, listItem{kind: lists[len(lists)-1], index: index, start: position{number, column}})
+			index, dashes, begin = index+1, indent, end-len(line)
+		case indent == 0:
+			name, after, _ := bytes.Cut(line, []byte(":"))
+			kind, known := listKinds[string(name)]
+			if !known || slices.Contains(lists, kind) || !startsWithSeparator(after) || !endOfLine(bytes.TrimLeft(after, " ")) {
+				return nil, nil
+			}
+			lists, index = append(lists, kind), 0
+		case index == 0 || indent <= dashes:
+			return nil, nil
+		}
+		if index > 0 {
+			items[len(items)-1].text = data[begin:end]
+		}
+	}
+	return items, lists
+}
+
+// readItems parses items in parallel and reports whether each could be parsed in isolation.
+func readItems(items []listItem) bool {
+	var all sync.WaitGroup
+	for chunk := range slices.Chunk(items, len(items)/runtime.GOMAXPROCS(0)+1) {
+		all.Go(func() {
+			convert := new(plainReader).readItem
+			if chunk[0].isJSON {
+				convert = new(jsonReader).readItem
+			}
+			for i := range chunk {
+				if !chunk[i].readPlain(convert) && !chunk[i].readNodes() {
+					return
+				}
+			}
+		})
+	}
+	all.Wait()
+	return !slices.ContainsFunc(items, func(it listItem) bool { return it.flag == nil && it.segment == nil && it.node == nil })
+}
+
+// readPlain accepts a flag or segment that has no findings. Findings need YAML nodes for their positions.
+func (it *listItem) readPlain(convert func(text []byte) ([]byte, bool)) bool {
+	switch record, ok := convert(it.text); {
+	case bytes.Contains(record, []byte(`"if":null`)): // checkBlanks reports it
+	case ok && it.kind == model.ObjectFlag:
+		if f, _, err := shortform.DecodeFlag(record); err == nil && len(f.Check()) == 0 && len(lint.Flag(f)) == 0 {
+			it.flag = f
+		}
+	case ok && it.kind == model.ObjectSegment:
+		if s, err := evaluator.DecodeSegment(record); err == nil && len(s.Check()) == 0 && len(lint.Segment(s)) == 0 {
+			it.segment = s
+		}
+	}
+	return it.flag != nil || it.segment != nil
+}
+
+// readNodes parses this item alone with the YAML library.
+func (it *listItem) readNodes() bool {
+	var document yaml.Node
+	standalone := append([]byte("list:\n"), it.text...)
+	if it.isJSON {
+		standalone = slices.Concat([]byte("{list: [\n"), jsonAsYAML(it.text), []byte("]}"))
+	}
+	if yaml.Load(standalone, &document) != nil {
+		return false
+	}
+	root := &document
+	if root.Kind == yaml.DocumentNode {
+		root = root.Content[0]
+	}
+	if len(root.Content) != 2 || len(root.Content[1].Content) != 1 {
+		return false
+	}
+	if n := root.Content[1].Content[0]; it.isJSON {
+		setJSONPositions(n, it.text, it.start)
+		it.node = n
+	} else if shiftLines(n, it.start.line-2) {
+		it.node = n
+	}
+	return it.node != nil
+}
+
+// shiftLines adjusts the nodes' line numbers to their position in the file. It returns false for an omitted value, which the library
+// positions at the next token, possibly in another item.
+func shiftLines(n *yaml.Node, lines int) bool {
+	n.Line += lines
+	for _, inner := range n.Content {
+		if !shiftLines(inner, lines) {
+			return false
+		}
+	}
+	return n.Value != "" || !isNull(n)
+}

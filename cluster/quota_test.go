@@ -48,7 +48,7 @@ func TestQuota_SmallestServerLimitsConcurrentWrites(t *testing.T) {
 		writers.Go(func() { _, errs[i] = nodes[i%3].Propose(t.Context(), p) })
 	}
 	writers.Wait()
-	require.ErrorContains(t, errors.Join(errs...), "the quota of server n2 is 1.0 MiB; give every server 192 MiB of memory")
+	require.ErrorContains(t, errors.Join(errs...), "the quota of server n2 is 1.00 MiB; give every server 192 MiB of memory")
 	proposeWithRetry(t, nodes[0], newProposal(t, fsm.Kill{Scope: dev, Key: "first"}))
 	require.LessOrEqual(t, stores[0].State().Size(), int64(smallest+4096))
 

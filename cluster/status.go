@@ -8,6 +8,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/dustin/go-humanize/english"
 	"github.com/hashicorp/raft"
 )
 
@@ -183,24 +184,18 @@ func (s *Status) countVoters() (all, healthy int) {
 
 // describeMargin describes the cluster's failure tolerance for an operator.
 func describeMargin(voters, healthy, quorum int) string {
-	plural := func(n int) string {
-		if n == 1 {
-			return "1 more server"
-		}
-		return fmt.Sprintf("%d more servers", n)
-	}
 	switch {
 	case voters == 0:
 		return "not in a cluster yet"
 	case healthy < quorum:
 		return fmt.Sprintf("no quorum: %d of %d voters are healthy and %d are needed; start %s",
-			healthy, voters, quorum, plural(quorum-healthy))
+			healthy, voters, quorum, english.Plural(quorum-healthy, "more server", ""))
 	case voters == 1:
 		return "only one server: if it stops, writes stop"
 	case healthy == quorum:
 		return fmt.Sprintf("no more server may fail: %d of %d voters are healthy and all are needed", healthy, voters)
 	}
-	return "can lose " + plural(healthy-quorum)
+	return "can lose " + english.Plural(healthy-quorum, "more server", "")
 }
 
 const (

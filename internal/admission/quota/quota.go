@@ -6,6 +6,8 @@ import (
 	"fmt"
 	"math"
 
+	"github.com/dustin/go-humanize"
+
 	"github.com/hoistflags/hoist/internal/format/phrase"
 )
 
@@ -81,9 +83,4 @@ func (q Quota) Remedy(size int64) string {
 }
 
 // FormatSize returns a size for messages, such as "39.4 MiB".
-func FormatSize(bytes int64) string {
-	if bytes < 1000<<10 {
-		return fmt.Sprintf("%.1f KiB", float64(bytes)/(1<<10))
-	}
-	return fmt.Sprintf("%.1f MiB", float64(bytes)/(1<<20))
-}
+func FormatSize(bytes int64) string { return humanize.IBytesN(uint64(max(bytes, 0)), 3) }

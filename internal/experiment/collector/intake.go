@@ -7,6 +7,8 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/agnivade/levenshtein"
+
 	"github.com/hoistflags/hoist/fsm/model"
 	"github.com/hoistflags/hoist/fsm/replay/stateversion"
 	"github.com/hoistflags/hoist/internal/experiment/outcomes"
@@ -280,7 +282,7 @@ func (s *subject) nearestEvent(received []string) (nearest model.Rejection) {
 			for _, event := range []string{m.Metric.Event, m.Metric.Denominator} {
 				got, want := strings.ToLower(name), strings.ToLower(event)
 				similar := event != "" && (spelling.Nearest(got, []string{want}) != "" || strings.Contains(got, want))
-				if d := spelling.Distance(got, want); similar && (nearest.Event == "" || d < nearest.Distance) {
+				if d := levenshtein.ComputeDistance(got, want); similar && (nearest.Event == "" || d < nearest.Distance) {
 					nearest = model.Rejection{Event: sanitize(name), Nearest: event, Distance: d}
 				}
 			}

@@ -4,6 +4,8 @@ import (
 	"fmt"
 	"slices"
 
+	"github.com/dustin/go-humanize/english"
+
 	"github.com/hoistflags/hoist/evaluator"
 	"github.com/hoistflags/hoist/fsm"
 	"github.com/hoistflags/hoist/fsm/model"
@@ -72,7 +74,8 @@ func (b bulk) notes() (notes []string) {
 
 func deletionText(keys []string, atLeast string, allArchived bool) string {
 	return fmt.Sprintf("Deletes %s%d %s%s: %s; %s users %sget the caller's default.", atLeast, len(keys), ifTrue(allArchived, "archived "),
-		plural(len(keys), "flag", "flags"), quoteList(keys, "and"), plural(len(keys), "its", "their"), ifTrue(allArchived, "already "))
+		english.PluralWord(len(keys), "flag", "flags"), quoteList(keys, "and"),
+		english.PluralWord(len(keys), "its", "their"), ifTrue(allArchived, "already "))
 }
 
 // enabledText counts the created flags that are enabled or have schedules. It returns "" if the history has lost the overrides of any.
@@ -92,7 +95,7 @@ func (b bulk) enabledText() string {
 		}
 	}
 	count, enabled := len(b.created), len(enabledKeys)
-	subject := fmt.Sprintf("%d of the %d %s", enabled, count, plural(enabled, "is", "are"))
+	subject := fmt.Sprintf("%d of the %d %s", enabled, count, english.PluralWord(enabled, "is", "are"))
 	switch enabled {
 	case 0:
 		subject = fmt.Sprintf("none of the %d is", count)
@@ -100,7 +103,7 @@ func (b bulk) enabledText() string {
 		subject = fmt.Sprintf("all %d are", count)
 	}
 	return "; " + subject + " enabled" + ifTrue(0 < enabled && enabled < count, " ("+quoteList(enabledKeys, "and")+")") +
-		ifTrue(scheduled > 0, fmt.Sprintf(", and %d %s", scheduled, plural(scheduled, "has a schedule", "have schedules")))
+		ifTrue(scheduled > 0, fmt.Sprintf(", and %d %s", scheduled, english.PluralWord(scheduled, "has a schedule", "have schedules")))
 }
 
 // isDisabled reports whether a flag is disabled by its definition, and nothing overrides that.

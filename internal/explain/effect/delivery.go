@@ -6,6 +6,8 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/dustin/go-humanize/english"
+
 	"github.com/hoistflags/hoist/fsm"
 	"github.com/hoistflags/hoist/fsm/model"
 	"github.com/hoistflags/hoist/fsm/replay/itemnode"
@@ -207,11 +209,11 @@ func (g tokenGroup) changeRow(isGain bool, key string, flags []string) Row {
 		objects = []string{"the flag"}
 	}
 	if others := without(flags, []string{key}); len(others) > 0 {
-		objects = append(objects, plural(len(others), "flag ", "flags ")+quoteList(others, "and"))
+		objects = append(objects, english.PluralWord(len(others), "flag ", "flags ")+quoteList(others, "and"))
 	}
-	subject, verb := plural(len(g.names), "token", "tokens"), plural(len(g.names), "gets", "get")
+	subject, verb := english.PluralWord(len(g.names), "token", "tokens"), english.PluralWord(len(g.names), "gets", "get")
 	if g.kind == model.TokenTrigger {
-		subject, verb = plural(len(g.names), "trigger", "triggers"), plural(len(g.names), "acts on", "act on")
+		subject, verb = english.PluralWord(len(g.names), "trigger", "triggers"), english.PluralWord(len(g.names), "acts on", "act on")
 	}
 	return deliveryRow(fmt.Sprintf("%s %s (scope %s)", subject, quoteList(g.names, "and"), quoteList(g.scope, "or")),
 		isGain, verb+" "+strings.Join(objects, " and "))

@@ -12,6 +12,8 @@ import (
 	"strings"
 	"time"
 
+	"github.com/dustin/go-humanize/english"
+
 	"github.com/hoistflags/hoist/fsm"
 	"github.com/hoistflags/hoist/fsm/replay/itemnode"
 	"github.com/hoistflags/hoist/internal/format/phrase"
@@ -160,7 +162,7 @@ func routeNotes(write *fsm.WriteEffect) []string {
 		return nil
 	}
 	return []string{fmt.Sprintf("Requests may reach another target through %s %s.",
-		plural(len(routes), "route", "routes"), quoteList(routes, "and"))}
+		english.PluralWord(len(routes), "route", "routes"), quoteList(routes, "and"))}
 }
 
 // compareFlags puts the largest change first. A dependent flag follows a written one only if their changes have the same size.
@@ -212,7 +214,8 @@ func (e *Effect) summarize(format Format, notes []string, mayOmitKey bool) {
 	}
 	if omitted > 0 {
 		lines = append(lines,
-			fmt.Sprintf("Results change for %d%s %s.", omitted, ifTrue(len(lines) > 0, " more"), plural(omitted, "flag", "flags")))
+			fmt.Sprintf("Results change for %d%s %s.", omitted, ifTrue(len(lines) > 0, " more"),
+				english.PluralWord(omitted, "flag", "flags")))
 	}
 	lines = slices.Concat(lines, e.Notes[:min(len(e.Notes), maxNamed)], notes)
 	e.Flags, e.Notes = e.Flags[:min(e.Count, maxListed)], slices.Concat(e.Notes, notes)
@@ -233,7 +236,7 @@ func flagSubject(key string) string { return phrase.FlagSubject + quote(key) + "
 
 // routeNote states how the effect on a flag concerns the routes that follow it.
 func routeNote(write *fsm.WriteEffect, key string, routes []string) string {
-	traffic := fmt.Sprintf("traffic of %s %s", plural(len(routes), "route", "routes"), quoteList(routes, "and"))
+	traffic := fmt.Sprintf("traffic of %s %s", english.PluralWord(len(routes), "route", "routes"), quoteList(routes, "and"))
 	for _, view := range []*fsm.EnvironmentView{write.Before, write.After} {
 		if f := view.Flag(key).Definition; f != nil && f.Enabled && len(f.Rules) > 0 {
 			return "The " + traffic + " follows the flag, but ignores its targets and rules."

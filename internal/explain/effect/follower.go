@@ -4,6 +4,8 @@ import (
 	"fmt"
 	"slices"
 
+	"github.com/dustin/go-humanize/english"
+
 	"github.com/hoistflags/hoist/fsm/replay/itemnode"
 )
 
@@ -29,7 +31,7 @@ func (f *future) foldFollowers(flags []Flag) (notes []string) {
 		return nil
 	}
 	return []string{fmt.Sprintf("Also affects %s, which %s %s.", quoteList(followers, "and"),
-		plural(len(followers), "requires", "require"), quoteList(without(required, nil), "or"))}
+		english.PluralWord(len(followers), "requires", "require"), quoteList(without(required, nil), "or"))}
 }
 
 // followedFlags returns the listed prerequisites of a flag. It returns nil if the flag can also change for a reason of its own, or requires

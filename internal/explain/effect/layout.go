@@ -6,6 +6,8 @@ import (
 	"slices"
 	"strings"
 	"time"
+
+	"github.com/dustin/go-humanize/english"
 )
 
 // maxSentences limits the rows of one flag in the string fields of an effect.
@@ -69,7 +71,7 @@ func (f Format) Arrange(rows []Row, notes []string) (l Layout) {
 }
 
 func omissionText(rows int) string {
-	return fmt.Sprintf("The effect has %d more %s.", rows, plural(rows, "row", "rows"))
+	return fmt.Sprintf("The effect has %d more %s.", rows, english.PluralWord(rows, "row", "rows"))
 }
 
 // sentences returns the first rows of one flag as a text.

@@ -4,6 +4,8 @@ import (
 	"fmt"
 	"slices"
 
+	"github.com/dustin/go-humanize/english"
+
 	"github.com/hoistflags/hoist/fsm"
 	"github.com/hoistflags/hoist/fsm/replay/itemnode"
 )
@@ -22,9 +24,9 @@ func replacedMembersText(write *fsm.WriteEffect) string {
 		return ""
 	}
 	slices.Sort(keys)
-	text := "Replaces the members of " + plural(len(keys), "segment ", "segments ") + quoteList(keys, "and")
+	text := "Replaces the members of " + english.PluralWord(len(keys), "segment ", "segments ") + quoteList(keys, "and")
 	if lists := d.segment(keys[0]).lists; len(keys) == 1 && lists != nil && len(lists.dropped) > 0 {
-		text += fmt.Sprintf(", which loses %d included %s", len(lists.dropped), plural(len(lists.dropped), "key", "keys"))
+		text += fmt.Sprintf(", which loses %d included %s", len(lists.dropped), english.PluralWord(len(lists.dropped), "key", "keys"))
 	}
 	return text + "."
 }

@@ -5,6 +5,8 @@ import (
 	"slices"
 	"time"
 
+	"github.com/dustin/go-humanize/english"
+
 	"github.com/hoistflags/hoist/fsm/definitions/valuediff"
 )
 
@@ -61,7 +63,7 @@ func (d *difference) renamesRow() Row {
 		Who:      "users who get " + quoteList(oldKeys, "or"),
 		Before:   quoteList(oldKeys, "or"),
 		After:    "renamed to " + quoteList(newKeys, "and"),
-		Sentence: "Variant " + joinFirst(parts, "and") + "; the " + plural(len(parts), "value stays.", "values stay."),
+		Sentence: "Variant " + joinFirst(parts, "and") + "; the " + english.PluralWord(len(parts), "value stays.", "values stay."),
 	}
 }
 

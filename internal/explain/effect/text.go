@@ -55,8 +55,6 @@ func upperFirst(text string) string { return strings.ToUpper(text[:1]) + text[1:
 
 func lowerFirst(text string) string { return strings.ToLower(text[:1]) + text[1:] }
 
-func plural(count int, one, several string) string { return choose(count == 1, one, several) }
-
 func ifTrue(condition bool, text string) string { return choose(condition, text, "") }
 
 func choose(condition bool, then, otherwise string) string {

@@ -7,6 +7,8 @@ import (
 	"strings"
 	"unicode/utf8"
 
+	"github.com/dustin/go-humanize/english"
+
 	"github.com/hoistflags/hoist/evaluator"
 	"github.com/hoistflags/hoist/fsm/model"
 	"github.com/hoistflags/hoist/internal/explain/sentence"
@@ -186,7 +188,7 @@ func (a *audience) outline(f *evaluator.Flag) string {
 		parts = append(parts, "Targets")
 	}
 	if a.rules > 0 {
-		parts = append(parts, counted(a.rules, "rule"))
+		parts = append(parts, english.Plural(a.rules, "rule", ""))
 	}
 	switch {
 	case a.others == 0:

@@ -1,9 +1,10 @@
 package serving
 
 import (
-	"strconv"
 	"strings"
 	"unicode/utf8"
+
+	"github.com/dustin/go-humanize/english"
 
 	"github.com/hoistflags/hoist/evaluator"
 	"github.com/hoistflags/hoist/internal/explain/effect"
@@ -27,7 +28,7 @@ func groupName(r *evaluator.Rule) string {
 		if len(c.Values) == 1 {
 			return "user " + valueText(&c.Values[0])
 		}
-		return counted(len(c.Values), "user")
+		return english.Plural(len(c.Values), "user", "")
 	case isList && c.Operator == evaluator.OpIn:
 		return shorten(c.Attribute) + " " + join(limitGroups(valueTexts(c.Values)), "or")
 	case isList && c.Operator == evaluator.OpShare:
@@ -54,13 +55,6 @@ func valueTexts(values []evaluator.Value) []string {
 		texts[i] = valueText(&values[i])
 	}
 	return texts
-}
-
-func counted(count int, noun string) string {
-	if count == 1 {
-		return "1 " + noun
-	}
-	return strconv.Itoa(count) + " " + noun + "s"
 }
 
 func shorten(text string) string {

@@ -10,11 +10,11 @@ import (
 	"strings"
 	"time"
 
+	"github.com/agnivade/levenshtein"
 	"google.golang.org/protobuf/types/known/timestamppb"
 
 	"github.com/hoistflags/hoist/fsm"
 	"github.com/hoistflags/hoist/fsm/model"
-	"github.com/hoistflags/hoist/internal/format/spelling"
 	hoistv1 "github.com/hoistflags/hoist/transport/api/hoist/v1"
 	"github.com/hoistflags/hoist/transport/signon"
 	"github.com/hoistflags/hoist/transport/wire"
@@ -183,7 +183,7 @@ func nearestMember(members []*fsm.Member, user string) (suggestion string) {
 	limit := max(2, len(user)/2)
 	for _, m := range members {
 		for _, name := range append([]string{m.Name}, m.Emails...) {
-			if distance := spelling.Distance(user, model.NormalizeUser(name)); distance <= limit {
+			if distance := levenshtein.ComputeDistance(user, model.NormalizeUser(name)); distance <= limit {
 				suggestion, limit = fmt.Sprintf("; did you mean %q?", name), distance-1
 			}
 		}

@@ -6,47 +6,40 @@ import (
 	"strings"
 	"time"
 
+	"github.com/dustin/go-humanize"
+	"github.com/dustin/go-humanize/english"
 	"google.golang.org/protobuf/types/known/structpb"
 	"google.golang.org/protobuf/types/known/timestamppb"
 
-	"github.com/hoistflags/hoist/evaluator/message"
 	"github.com/hoistflags/hoist/internal/format/shellword"
 )
 
+var ageFormats = []humanize.RelTimeMagnitude{
+	{D: time.Minute, Format: "just now"},
+	{D: time.Hour, Format: "%d min ago", DivBy: time.Minute},
+	{D: humanize.Day, Format: "%d h ago", DivBy: time.Hour},
+	{D: 2 * humanize.Day, Format: "1 day ago"},
+	{D: humanize.Month, Format: "%d days ago", DivBy: humanize.Day},
+}
+
 // Ago words a past time relative to now, such as "2 h ago". After 30 days it returns the date.
 func Ago(t *timestamppb.Timestamp, now time.Time) string {
-	const day = 24 * time.Hour
-	switch age := now.Sub(t.AsTime()); {
-	case age < time.Minute:
-		return "just now"
-	case age < time.Hour:
-		return fmt.Sprintf("%d min ago", age/time.Minute)
-	case age < day:
-		return fmt.Sprintf("%d h ago", age/time.Hour)
-	case age < 30*day:
-		return message.Counted(int(age/day), "day") + " ago"
+	age := max(now.Sub(t.AsTime()), 0) // the server's clock may be ahead
+	if age >= humanize.Month {
+		return t.AsTime().Local().Format("on 2 Jan 2006")
 	}
-	return t.AsTime().Local().Format("on 2 Jan 2006")
+	return humanize.CustomRelTime(now.Add(-age), now, "", "", ageFormats)
 }
 
 // Count returns a number with thousands separators and its noun, such as "48,210 evaluations".
-func Count(n int, noun string) string {
-	digits, counted, _ := strings.Cut(message.Counted(n, noun), " ")
-	for at := len(digits) - 3; at > 0; at -= 3 {
-		digits = digits[:at] + "," + digits[at:]
-	}
-	return digits + " " + counted
-}
+func Count(n int, noun string) string { return english.Plural(n, noun, "") }
 
 // Enumerate returns "a, b and c". It names at most limit items, and counts the others.
 func Enumerate(items []string, limit int) string {
-	switch {
-	case len(items) > limit:
+	if len(items) > limit {
 		return fmt.Sprintf("%s and %d more", strings.Join(items[:limit], ", "), len(items)-limit)
-	case len(items) < 2:
-		return strings.Join(items, "")
 	}
-	return strings.Join(items[:len(items)-1], ", ") + " and " + items[len(items)-1]
+	return english.WordSeries(items, "and")
 }
 
 // Literal formats a flag value for a sentence. Unlike Value, it quotes a string.

@@ -43,10 +43,10 @@ func TestStateQuota_IsShownAndEnforcedByCommands(t *testing.T) {
 	start("1MiB")
 	rejected := runWithKeys(t, randomKeys(0, 20_000, 36), "segment", "add", "customers")
 	require.NotZero(t, rejected.Code)
-	require.Contains(t, rejected.Stderr, "the quota of server one is 1.0 MiB")
+	require.Contains(t, rejected.Stderr, "the quota of server one is 1.00 MiB")
 	require.Contains(t, rejected.Stderr, "state_quota")
 	require.Zero(t, runWithKeys(t, randomKeys(0, 100, 36), "segment", "add", "customers").Code)
-	require.Contains(t, runHoist(t, "doctor").Stdout, "of its quota of 1.0 MiB")
+	require.Contains(t, runHoist(t, "doctor").Stdout, "of its quota of 1.00 MiB")
 	for _, option := range []string{"--dry-run", "--yes"} {
 		restore := runHoist(t, "cluster", "restore", backup, option)
 		require.NotZero(t, restore.Code)

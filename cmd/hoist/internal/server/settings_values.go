@@ -1,11 +1,11 @@
 package server
 
 import (
-	"errors"
 	"math"
-	"strconv"
 	"strings"
 	"time"
+
+	"github.com/dustin/go-humanize"
 
 	"github.com/hoistflags/hoist/cmd/hoist/internal/failure"
 	"github.com/hoistflags/hoist/fsm/replay/duration"
@@ -72,31 +72,14 @@ func (s *settings) archiveRetention() (time.Duration, error) {
 	return d, nil
 }
 
-// parseSize parses a size in bytes, such as 64MiB, 1GiB or 4096.
+// parseSize parses a size in bytes, such as 64MiB, 1.5GiB or 4096.
 func parseSize(key, text string) (int64, error) {
-	number, unit := text, int64(1)
-	for name, bytes := range map[string]int64{
-		"KiB": 1 << 10, "MiB": 1 << 20, "GiB": 1 << 30, "TiB": 1 << 40,
-		"Ki": 1 << 10, "Mi": 1 << 20, "Gi": 1 << 30, "Ti": 1 << 40,
-		"KB": 1e3, "MB": 1e6, "GB": 1e9, "TB": 1e12,
-	} {
-		if before, ok := strings.CutSuffix(text, name); ok {
-			number, unit = before, bytes
-		}
+	size, err := humanize.ParseBytes(text)
+	if err != nil || size > math.MaxInt64 || strings.Contains(text, ",") { // ParseBytes would read 1,5GiB as 15GiB
+		return 0, failure.New("--"+option{key: key}.flag()+" 64MiB",
+			"invalid %s %q: expected a size below 8EiB, such as 64MiB or 1.5GiB", key, text)
 	}
-	n, err := strconv.ParseInt(number, 10, 64)
-	switch {
-	case errors.Is(err, strconv.ErrRange) && n > 0, n > math.MaxInt64/unit:
-		return 0, failure.New("--"+option{key: key}.flag()+" 64MiB", "invalid %s %q: the size is too large", key, text)
-	case err != nil, n < 0:
-		return 0, failure.New(
-			"--"+option{key: key}.flag()+" 64MiB",
-			"invalid %s %q: expected a size in whole units, such as 64MiB or 1536MiB",
-			key,
-			text,
-		)
-	}
-	return n * unit, nil
+	return int64(size), nil
 }
 
 // dialVia parses the SERVER=OTHER pairs into a map from a server's address to the address to dial instead.

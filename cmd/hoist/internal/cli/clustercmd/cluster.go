@@ -8,6 +8,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/dustin/go-humanize"
 	"github.com/spf13/cobra"
 
 	"github.com/hoistflags/hoist/cmd/hoist/internal/command"
@@ -169,7 +170,7 @@ func diskText(m *hoistv1.Member) string {
 	if m.GetDiskSize() == 0 {
 		return "-"
 	}
-	text := fmt.Sprintf("%.1f GiB (%d %%)", float64(m.GetDiskFree())/(1<<30), 100*m.GetDiskFree()/m.GetDiskSize())
+	text := fmt.Sprintf("%s (%d %%)", humanize.IBytes(uint64(m.GetDiskFree())), 100*m.GetDiskFree()/m.GetDiskSize())
 	if m.GetDiskFull() {
 		text += " FULL"
 	}

@@ -95,7 +95,7 @@ func (t *termRunner) leadTerm(ctx context.Context) {
 		if ctx.Err() != nil {
 			return
 		}
-		t.node.log.Warn("this server was elected, but its first log entry was not committed", "error", err, "failures", failures)
+		t.node.log.Warn("this server was elected, but cannot begin its term", "error", err, "failures", failures)
 		pause := 5 * time.Second
 		switch {
 		case !errors.Is(err, raft.ErrLeadershipTransferInProgress): // a restart would not help, as with a full disk
@@ -144,8 +144,8 @@ func (t *termRunner) establish(ctx context.Context) (*leadership, error) {
 	// Entries of earlier leaders have just been applied and may have advanced the state's time past the provisional clock.
 	l := &leadership{term: term, firstTerm: command.ClusterID != ""}
 	l.clock = newClock(t.node.cfg.Hooks.Wall(), correction, t.node.cfg.Store.State().Now())
-	if l.firstTerm && len(t.node.peers.upgradeStatus().Lacking) > 0 {
-		t.node.PollServers() // the election can finish before the first poll of the peers' supported versions
+	if err := t.activateLiveVersion(ctx, l); err != nil {
+		return nil, err
 	}
 	if err := t.raiseVersion(ctx, l); err != nil { // a new cluster uses the newest version from its first write on
 		return nil, err

@@ -46,8 +46,14 @@ func (u Upgrade) Description() string {
 
 // upgradeStatus compares the state versions that the servers support. It does not set At.
 func (m *peerMonitor) upgradeStatus() Upgrade {
-	names := []string{cmp.Or(m.node.cfg.NodeName, m.node.id())}
-	supported := []versionRange{{fsm.OldestStateVersion, fsm.StateVersion}}
+	names, supported := m.supportedVersions()
+	return compareReleases(m.node.cfg.Store.State().ClusterVersion(), names, supported)
+}
+
+// supportedVersions returns the name of each server and the state versions that it supports. The range is zero if it has not responded yet.
+func (m *peerMonitor) supportedVersions() (names []string, supported []versionRange) {
+	names = []string{cmp.Or(m.node.cfg.NodeName, m.node.id())}
+	supported = []versionRange{{fsm.OldestStateVersion, fsm.StateVersion}}
 	for _, s := range m.node.servers() {
 		if id := string(s.ID); id != m.node.id() {
 			state := m.reports.get(id).state
@@ -55,10 +61,10 @@ func (m *peerMonitor) upgradeStatus() Upgrade {
 			supported = append(supported, versionRange{state.OldestVersion, state.NewestVersion})
 		}
 	}
-	return compareReleases(m.node.cfg.Store.State().ClusterVersion(), names, supported)
+	return names, supported
 }
 
-// compareReleases implements upgradeStatus. supported has one range for each name, which is zero if that server has not responded yet.
+// compareReleases implements upgradeStatus for the results of supportedVersions.
 func compareReleases(active int, names []string, supported []versionRange) Upgrade {
 	u := Upgrade{Version: active, Next: active}
 	for _, r := range supported {
@@ -108,6 +114,31 @@ func (t *termRunner) activationTime(leader string, next int) time.Time {
 		return time.Time{}
 	}
 	return r.at.Add(time.Duration(r.state.RaisesIn) * time.Millisecond)
+}
+
+// activateLiveVersion raises older data to [fsm.OldestLiveVersion], without a downgrade window. It does not wait for a silent server,
+// because one dead server would then block all writes. If that server returns with an old release, it exits.
+func (t *termRunner) activateLiveVersion(ctx context.Context, l *leadership) error {
+	if t.node.cfg.Store.State().ClusterVersion() >= fsm.OldestLiveVersion {
+		return nil
+	}
+	t.node.PollServers() // the election can finish before the first poll of the peers' supported versions
+	names, supported := t.node.peers.supportedVersions()
+	if outdated := outdatedServers(names, supported); len(outdated) > 0 {
+		return fmt.Errorf("the release on %s is too old for a rolling upgrade: stop all servers, upgrade them and start them",
+			strings.Join(outdated, ", "))
+	}
+	return t.node.proposeSystem(ctx, fsm.RaiseVersion{Version: fsm.OldestLiveVersion}, l.clock.now())
+}
+
+// outdatedServers returns the servers that have responded and do not support [fsm.OldestLiveVersion].
+func outdatedServers(names []string, supported []versionRange) (outdated []string) {
+	for i, r := range supported {
+		if r.high > 0 && r.high < fsm.OldestLiveVersion {
+			outdated = append(outdated, names[i])
+		}
+	}
+	return outdated
 }
 
 // raiseVersion activates the newest state version that every server supports, once the downgrade window has ended.

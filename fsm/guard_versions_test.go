@@ -132,11 +132,6 @@ func TestResolveGuard_CannotMeasureGuardThatEndedBeforeUpgrade(t *testing.T) {
 	assert.Contains(t, n.requireRejected(model.KindState, fsm.ResolveGuard{Scope: dev, ID: id}).Detail, "are not retained")
 }
 
-func TestCheckGuardsSupported_NamesTheWrite(t *testing.T) {
-	assert.ErrorContains(t, nodeOfVersion(t, 3).store.State().CheckGuardsSupported(), "guard: the write: it needs cluster version 4")
-	assert.NoError(t, nodeOfVersion(t, 4).store.State().CheckGuardsSupported())
-}
-
 func TestGuard_OfVersion6KeepsHealthyWrite(t *testing.T) {
 	n := guardNodeOfVersion(t, 6)
 	id := n.applyWithOneMinuteGuard(putFlagCommand(t, flagServingOff("a")))

@@ -25,7 +25,6 @@ type itemHistory struct {
 	current  []byte
 	created  uint64 // 0 if the item does not exist
 
-	unmigrated enddate.Dates // before state version 8, it takes the place of expiryHistory.ended
 }
 
 func (d *definitions) historyOf(kind model.ObjectKind, key string) itemHistory {

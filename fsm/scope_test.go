@@ -186,7 +186,7 @@ func TestScope_OwnerChangeNeedsBothSides(t *testing.T) {
 func TestScope_StagedWritesAndLongSegments(t *testing.T) {
 	n := newNode(t)
 	commit := func(a model.Actor, name string) error {
-		parts, err := fsm.PartsUnder(fsm.StateVersion, batchOf601FlagsAndBetaSegment(t), name)
+		parts, err := fsm.Parts(batchOf601FlagsAndBetaSegment(t), name)
 		require.NoError(t, err)
 		require.Greater(t, len(parts), 1)
 		for _, part := range parts {

@@ -176,7 +176,7 @@ func buildSampleLog(t *testing.T) *node {
 	for i := range 1100 {
 		long.Include = append(long.Include, fmt.Sprintf("%0120d", i))
 	}
-	parts, err := fsm.PartsUnder(3, fsm.PutSegment{Scope: dev, Segment: long}, "compressed")
+	parts, err := fsm.Parts(fsm.PutSegment{Scope: dev, Segment: long}, "compressed")
 	require.NoError(n.t, err)
 	for _, part := range parts {
 		c, err := fsm.DecodeCommand(part)

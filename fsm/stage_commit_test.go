@@ -97,21 +97,17 @@ func TestPrecompute_CommitBeforeItsLastPartIsStaged(t *testing.T) {
 }
 
 // All releases must split at the same positions, so that any server can continue a retry.
-func TestPartsUnder_SizesPartsByStateVersion(t *testing.T) {
+func TestParts_FillsAndCompressesStages(t *testing.T) {
 	n := newNode(t)
 	kill := fsm.Kill{Scope: dev, Key: "a", Reason: strings.Repeat("r", 400)}
 	size := len(n.encode(kill)) + 32 // as if it were encoded alone, plus its envelope
-	for version, want := range map[int]struct {
-		bytes      int
-		compressed bool
-	}{2: {16 << 10, false}, 3: {fsm.MaxCommand - 1024, true}} {
-		parts, err := fsm.PartsUnder(version, devBatch(slices.Repeat([]fsm.Command{kill}, 330)...), "write")
-		require.NoError(t, err)
-		first, err := fsm.DecodeCommand(parts[0])
-		require.NoError(t, err)
-		require.Equal(t, want.bytes/size, len(first.(fsm.Stage).Commands), "version %d", version)
-		require.Equal(t, want.compressed, len(parts[0]) < want.bytes/2, "version %d", version)
-	}
+	parts, err := fsm.Parts(devBatch(slices.Repeat([]fsm.Command{kill}, 330)...), "write")
+	require.NoError(t, err)
+	first, err := fsm.DecodeCommand(parts[0])
+	require.NoError(t, err)
+	const stageBytes = fsm.MaxCommand - 1024
+	require.Len(t, first.(fsm.Stage).Commands, stageBytes/size)
+	require.Less(t, len(parts[0]), stageBytes/2, "the stage is compressed")
 }
 
 func TestSplit_RejectsInvalidUTF8InLargeBatch(t *testing.T) {

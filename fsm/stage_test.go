@@ -296,7 +296,7 @@ func TestStage_CompressedPartsGiveSameStateEverywhere(t *testing.T) {
 		for _, c := range commands {
 			plain.mustApply(c)
 		}
-		parts, err := fsm.PartsUnder(3, batch, "change")
+		parts, err := fsm.Parts(batch, "change")
 		require.NoError(t, err)
 		require.Less(t, len(bytes.Join(parts, nil)), 20_000)
 		for i, part := range parts {

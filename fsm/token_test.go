@@ -253,19 +253,10 @@ func TestCreateToken_GroupNamesNeedVersion4(t *testing.T) {
 		many,
 	} {
 		grant := model.Grant{Tenant: "default", Kind: model.TokenAdmin, Role: model.RoleApprover, Owner: "ann", Groups: groups}
-		old := nodeAtOldestVersion(t)
-		old.raiseStateVersion(3)
-		require.ErrorContains(t, old.store.State().CheckSupported(fsm.CreateToken{Grant: grant}), "needs cluster version 4")
-		require.ErrorContains(t, old.store.State().CheckSupported(fsm.SignIn{Grant: grant}), "needs cluster version 4")
-
 		n := newNode(t)
 		ann := n.createToken("ann", grant)
 		require.True(t, n.store.State().Eligible(ann, groups[len(groups)-1:]), groups)
-
-		grant.Groups = grant.GroupsAt(3)
-		require.NoError(t, old.store.State().CheckSupported(fsm.SignIn{Grant: grant}))
 	}
-	require.NoError(t, nodeAtOldestVersion(t).store.State().CheckSupported(fsm.CreateToken{Grant: model.Grant{Groups: many[:32]}}))
 }
 
 func TestCreateToken_RejectsNegativeLifetime(t *testing.T) {

@@ -8,8 +8,12 @@ import (
 // The rules for applying log entries are versioned, so that servers of different releases compute the same state during an upgrade. See
 // "State versions" in DESIGN.md.
 const (
-	OldestStateVersion = stateversion.Base      // the oldest version that this binary supports
+	OldestStateVersion = stateversion.Base      // the oldest version whose logs and snapshots this binary reads
 	StateVersion       = 12 + simulatedVersions // the newest version that this binary supports
+
+	// OldestLiveVersion is the version of the previous release. A leader activates it before it accepts a write or runs a controller, so
+	// code outside replay may assume it.
+	OldestLiveVersion = 12
 )
 
 // requiredVersion returns the first state version that supports the command, including its optional fields. A server exits on an entry that
@@ -27,7 +31,7 @@ func requiredVersion(c Command) int {
 // CheckSupported rejects a command, or any nested command, that needs a newer state version than the active one. Call it before splitting a
 // large command, because fragments do not reveal their content.
 func (s *State) CheckSupported(c Command) error {
-	if required := requiredVersion(c); required > s.version {
+	if required := requiredVersion(c); required > max(s.version, OldestLiveVersion) {
 		return withDetail(forCommand(c, &model.Error{Kind: model.KindInvalid}), textf(
 			"it needs cluster version %d, and version %d is in force: upgrade all servers, then run hoist cluster finalize or wait a day",
 			required, s.version))

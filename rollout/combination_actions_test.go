@@ -9,6 +9,7 @@ import (
 	"github.com/hoistflags/hoist/evaluator"
 	"github.com/hoistflags/hoist/fsm"
 	"github.com/hoistflags/hoist/fsm/model"
+	"github.com/hoistflags/hoist/rollout"
 )
 
 // actions lists the steps of the combination test. An action builds its command as the API does, and does nothing if its object is missing.
@@ -176,14 +177,11 @@ func (o *operator) applyFiles() {
 			o.editFiles()
 		}
 	}
-	env := o.lastFrame().env
-	merged, _ := env.Merge(o.files, false)
-	batch := fsm.Batch{Scope: dev, Since: env.Revision(), Files: true, Commands: fsm.Diff(dev, env, merged, true)}
+	batch, _ := rollout.FilesBatch(o.lastFrame().state, o.lastFrame().env, o.files)
 	if o.chance(15) {
 		o.submitChangeRequest(batch, "apply --prune")
 		return
 	}
-	batch.Commands = append(batch.Commands, env.Adopt(dev, o.files)...)
 	o.sendWithRandomGuard(batch, "apply --prune")
 }
 

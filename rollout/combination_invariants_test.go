@@ -10,6 +10,7 @@ import (
 
 	"github.com/hoistflags/hoist/fsm"
 	"github.com/hoistflags/hoist/fsm/model"
+	"github.com/hoistflags/hoist/fsm/replay/drift"
 )
 
 // invariants lists what must hold in every sequence of the combination test. A check returns the first violation, or nil.
@@ -295,7 +296,7 @@ func checkUndoWarns(tr *trace) error {
 // servedAfterApply returns what users would be served, without overrides, if one flag of the files were applied to the frame. The other
 // objects are taken from surroundings.
 func (f *frame) servedAfterApply(files fsm.Content, object string, transitionContext *frame) servedVariants {
-	merged, _ := f.env.Merge(files, false)
+	merged, _ := f.state.MergeFiles(f.env, files, drift.Options{})
 	flag := merged.Flags[slices.Index(flagKeys[:], strings.TrimPrefix(object, "flag/"))]
 	c := configuration{definitions: maps.Clone(transitionContext.definitions)}
 	c.definitions[object] = string(flag.Canonical())

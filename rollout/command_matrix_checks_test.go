@@ -79,7 +79,7 @@ func (row commandRow) checkEventsAndApply(t *testing.T, f *matrixFixture, c fsm.
 		return
 	}
 	served, declared := f.usersServed("new"), f.env().DeclaredHash()
-	warnings := f.applyFiles()
+	items := f.applyFiles()
 	switch row.apply {
 	case applyChangesNothing, applyKeeps:
 		assert.Equal(t, declared, f.env().DeclaredHash())
@@ -88,8 +88,12 @@ func (row commandRow) checkEventsAndApply(t *testing.T, f *matrixFixture, c fsm.
 		assert.NotEqual(t, declared, f.env().DeclaredHash())
 	}
 	var warned applyColumn
-	for _, w := range warnings {
-		warned = map[bool]applyColumn{true: applyKeeps, false: applyReverts}[w.Kept]
+	for _, it := range items {
+		if len(it.Overwritten) > 0 {
+			warned = applyReverts
+		} else if len(it.Kept) > 0 {
+			warned = applyKeeps
+		}
 	}
 	assert.Equal(t, row.apply, warned)
 }

@@ -11,6 +11,7 @@ import (
 	"github.com/hoistflags/hoist/evaluator"
 	"github.com/hoistflags/hoist/fsm"
 	"github.com/hoistflags/hoist/fsm/model"
+	"github.com/hoistflags/hoist/fsm/replay/drift"
 	"github.com/hoistflags/hoist/fsm/replay/verdict"
 	"github.com/hoistflags/hoist/internal/notify"
 )
@@ -81,15 +82,32 @@ func matrixMetric(key string) fsm.PutMetric {
 	}
 }
 
-// applyFiles does what hoist apply does with the fixture's files, and returns its warnings.
-func (f *matrixFixture) applyFiles() []fsm.OutOfBandWrite {
+// applyFiles does what hoist apply does with the fixture's files, and returns the items that have drift.
+func (f *matrixFixture) applyFiles() []drift.Item {
 	files := fsm.Content{
 		Flags: []*evaluator.Flag{matrixFlag("old")}, Segments: []*evaluator.Segment{{Key: "s", Include: []string{"user-1"}}},
 		StatesSchedules: true,
 	}
-	merged, warnings := f.env().Merge(files, false)
-	f.mustApply(fsm.Batch{Scope: matrixEnv, Files: true, Commands: fsm.Diff(matrixEnv, f.env(), merged, true)})
-	return warnings
+	batch, items := FilesBatch(f.state(), f.env(), files)
+	f.mustApply(batch)
+	return items
+}
+
+// FilesBatch returns the write of hoist apply --prune, and the items that have drift. The external tests use it too.
+func FilesBatch(state *fsm.State, env *fsm.Environment, files fsm.Content) (fsm.Batch, []drift.Item) {
+	scope := model.Scope{Tenant: env.Tenant(), Environment: env.Key()}
+	merged, items := state.MergeFiles(env, files, drift.Options{Prune: true})
+	batch := fsm.Batch{Scope: scope, Since: env.Revision(), Files: true, Commands: fsm.Diff(scope, env, merged, true)}
+	var record drift.Record
+	for _, it := range items {
+		if it.Entry != nil {
+			record.Entries = append(record.Entries, *it.Entry)
+		}
+	}
+	if len(record.Entries) > 0 {
+		batch.Record = &record
+	}
+	return batch, items
 }
 
 func (f *matrixFixture) state() *fsm.State { return f.store.State() }

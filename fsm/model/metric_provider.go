@@ -3,15 +3,11 @@ package model
 import (
 	"cmp"
 	"strings"
-
-	"github.com/hoistflags/hoist/fsm/replay/rolloutrule"
-	"github.com/hoistflags/hoist/fsm/replay/stateversion"
 )
 
 // MetricProvider describes the provider of one metric, with the metric's settings for it. Arguments are not yet substituted.
 type MetricProvider struct {
-	Name  string // of the provider's field in a plan, and its label in the servers' metrics
-	Since int    // first state version that accepts the provider with these settings
+	Name string // of the provider's field in a plan, and its label in the servers' metrics
 
 	Address   string   // URL that the leader queries, possibly with SourceScheme; empty if the servers collect the data themselves
 	Query     string   // empty if the address is the whole request
@@ -29,10 +25,9 @@ type MetricProvider struct {
 
 // providerDescriptor is one row of metricProviders.
 type providerDescriptor struct {
-	name            string
-	minStateVersion int
-	isSet           func(*Metric) bool
-	// except for Name, and Since if that of the row applies; only called if isSet, like validate
+	name  string
+	isSet func(*Metric) bool
+	// except for Name; only called if isSet, like validate
 	describe func(*Metric) MetricProvider
 	validate func(c *planChecker, at string, m *Metric)
 }
@@ -41,7 +36,7 @@ type providerDescriptor struct {
 // the order of the rows and the messages of released rows must not change.
 var metricProviders = []providerDescriptor{
 	{
-		name: "prometheus", minStateVersion: 1,
+		name:  "prometheus",
 		isSet: func(m *Metric) bool { return m.Prometheus != nil },
 		describe: func(m *Metric) MetricProvider {
 			p := m.Prometheus
@@ -49,7 +44,6 @@ var metricProviders = []providerDescriptor{
 				Address:   endpointAddress(p.Address, p.Source),
 				Query:     p.Query,
 				Timeout:   cmp.Or(p.Timeout, 30_000),
-				Since:     minVersionForSources(p.Source),
 				Templates: []string{endpointAddress(p.Address, p.Source), p.Query},
 				Unscoped:  !selectsCohort(p.Query),
 			}
@@ -60,26 +54,25 @@ var metricProviders = []providerDescriptor{
 		},
 	},
 	{
-		name: "traffic", minStateVersion: 3,
+		name:     "traffic",
 		isSet:    func(m *Metric) bool { return m.Traffic != nil },
 		describe: func(*Metric) MetricProvider { return MetricProvider{} },
 		validate: (*planChecker).checkTraffic,
 	},
 	{
-		name: "web", minStateVersion: 1,
+		name:     "web",
 		isSet:    func(m *Metric) bool { return m.Web != nil },
 		describe: func(m *Metric) MetricProvider { return m.Web.describe() },
 		validate: func(c *planChecker, at string, m *Metric) { c.checkWeb(at+"/web", m.Web) },
 	},
 	{
-		name: "burnRate", minStateVersion: 1,
+		name:  "burnRate",
 		isSet: func(m *Metric) bool { return m.BurnRate != nil },
 		describe: func(m *Metric) MetricProvider {
 			b := m.BurnRate
 			return MetricProvider{
 				Address:    endpointAddress(b.Address, b.Source),
 				Timeout:    cmp.Or(b.Timeout, 30_000),
-				Since:      minVersionForSources(b.Source),
 				Templates:  []string{b.Address, b.Bad, b.Total},
 				Unscoped:   !selectsCohort(b.Bad),
 				OwnVerdict: true,
@@ -88,25 +81,17 @@ var metricProviders = []providerDescriptor{
 		validate: (*planChecker).checkBurnRate,
 	},
 	{
-		name: "outcomes", minStateVersion: 3,
+		name:     "outcomes",
 		isSet:    func(m *Metric) bool { return m.Outcomes != nil },
-		describe: func(m *Metric) MetricProvider { return m.Outcomes.describe() },
+		describe: func(*Metric) MetricProvider { return MetricProvider{OwnVerdict: true} },
 		validate: (*planChecker).checkOutcomes,
 	},
 	{
-		name: "requests", minStateVersion: stateversion.RequestMetrics,
+		name:     "requests",
 		isSet:    func(m *Metric) bool { return m.Requests != nil },
-		describe: func(m *Metric) MetricProvider { return m.Requests.describe() },
+		describe: func(*Metric) MetricProvider { return MetricProvider{OwnVerdict: true} },
 		validate: (*planChecker).checkRequests,
 	},
-}
-
-func (o *Outcomes) describe() MetricProvider {
-	p := MetricProvider{OwnVerdict: true}
-	if o.Metric == rolloutrule.PageErrorsKey {
-		p.Since = stateversion.PageErrors
-	}
-	return p
 }
 
 func selectsCohort(template string) bool {
@@ -135,7 +120,7 @@ func (m *Metric) providers() (set []MetricProvider) {
 	for _, d := range metricProviders {
 		if d.isSet(m) {
 			p := d.describe(m)
-			p.Name, p.Since = d.name, max(p.Since, d.minStateVersion)
+			p.Name = d.name
 			set = append(set, p)
 		}
 	}

@@ -4,7 +4,6 @@ import (
 	"slices"
 
 	"github.com/hoistflags/hoist/fsm/replay/rolloutrule"
-	"github.com/hoistflags/hoist/fsm/replay/stateversion"
 )
 
 // Requests compares the requests that the SDKs have counted for the candidate with those for the stable variant.
@@ -29,17 +28,6 @@ func (r *Requests) Allowed() []string {
 		return nil
 	}
 	return *r.Allow
-}
-
-func (r *Requests) describe() MetricProvider {
-	p := MetricProvider{OwnVerdict: true}
-	if r.Allow != nil {
-		p.Since = stateversion.RequestSymptoms
-	}
-	if r.hasZeroMargin() {
-		p.Since = stateversion.ZeroFailureMargin
-	}
-	return p
 }
 
 func (r *Requests) hasZeroMargin() bool { return r.FailureMargin != nil && *r.FailureMargin == 0 }

@@ -11,21 +11,18 @@ import (
 	"github.com/hoistflags/hoist/fsm/model"
 )
 
-func TestPolicy_EveryFieldIsMergedGatedAndInForce(t *testing.T) {
+func TestPolicy_EveryFieldIsMergedAndInForce(t *testing.T) {
 	var full model.Policy
 	require.NoError(t, json.Unmarshal([]byte(`{"requiredApprovals": 3, "approvers": ["sre"], "allowFrom": ["qa"], "protected": true,
 		"maxStep": 10, "temporaryOwner": true, "rollouts": "approval", "guard": "15m", "guardTemplate": "web",
 		"approverScopes": {}, "teamApproval": true, "editorsMayKill": true}`), &full))
-	baseFields := map[string]bool{"RequiredApprovals": true, "Approvers": true, "AllowFrom": true, "Protected": true, "MaxStep": true,
-		"TemporaryOwner": true}
 	for field, value := range reflect.ValueOf(full).Fields() {
 		t.Run(field.Name, func(t *testing.T) {
-			require.False(t, value.IsNil(), "add the field to this test's policy")
+			require.False(t, value.IsNil(), "add the field to this test's policy, and gate it in SetPolicy.minStateVersion")
 			var single model.Policy
 			reflect.ValueOf(&single).Elem().FieldByIndex(field.Index).Set(value)
-			assert.Equal(t, single, model.Policy{}.With(single), "the field needs a row in policyFields")
+			assert.Equal(t, single, model.Policy{}.With(single), "the field needs a line in With")
 			assert.Equal(t, single, single.With(model.Policy{}))
-			assert.Equal(t, baseFields[field.Name], single.MinStateVersion() == 1, "a new field needs a state version gate")
 			assert.NotEqual(t, model.Policy{}.InForce("dev", ""), single.InForce("dev", ""), "InForce must copy the field")
 		})
 	}

@@ -111,11 +111,3 @@ func TestCheckSecretOf_NeedsAlphanumericIDAndSHA256(t *testing.T) {
 		assert.ErrorContains(t, model.CheckSecretOf(id, digest), "expected twelve letters and digits", id)
 	}
 }
-
-func TestGrantGroupsAt_Version3HoldsOnly32Keys(t *testing.T) {
-	grant := decode[model.Grant](t, `{"groups":`+jsonList(33, `"team-%d"`)+`}`)
-	keys := grant.Groups
-	grant.Groups = append([]string{"Release Managers"}, keys...)
-	assert.Equal(t, keys[:32], grant.GroupsAt(3))
-	assert.Equal(t, grant.Groups, grant.GroupsAt(4))
-}

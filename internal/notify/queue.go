@@ -77,8 +77,7 @@ func (n *changeNotifier) runPass(now time.Time, state *fsm.State) time.Time {
 		every = cursorInterval
 	}
 	switch wait := every - now.Sub(n.lastProposed); {
-	case !listens && c.From == 0 || listens && c.From == c.Next || state.CheckSupported(c) != nil:
-		// an older cluster starts notifying after its upgrade
+	case !listens && c.From == 0 || listens && c.From == c.Next:
 		return now.Add(proposal.IdleInterval)
 	case wait > 0 && wait <= every:
 		return now.Add(wait)

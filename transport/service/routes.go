@@ -5,7 +5,6 @@ import (
 
 	"github.com/hoistflags/hoist/fsm"
 	"github.com/hoistflags/hoist/fsm/model"
-	"github.com/hoistflags/hoist/fsm/replay/stateversion"
 	hoistv1 "github.com/hoistflags/hoist/transport/api/hoist/v1"
 	"github.com/hoistflags/hoist/transport/internal/operations"
 	"github.com/hoistflags/hoist/transport/internal/routekill"
@@ -102,12 +101,8 @@ func (s routeService) Report(ctx context.Context, r *hoistv1.ReportRoutesRequest
 	if err != nil {
 		return nil, err
 	}
-	return &hoistv1.ReportRoutesResponse{Routes: encodeRoutes(env, encodeAppliedRoute), AcceptsTargets: storesProxyTargets(state),
+	return &hoistv1.ReportRoutesResponse{Routes: encodeRoutes(env, encodeAppliedRoute), AcceptsTargets: true,
 		Position: s.position(state)}, nil
-}
-
-func storesProxyTargets(state *fsm.State) bool {
-	return state.ClusterVersion() >= stateversion.ProxyTargets
 }
 
 // response returns the receipt with the route as of that write. It omits the proxy status, which changes independently and is returned only

@@ -66,7 +66,7 @@ func WithShownEffect(ctx context.Context, state *fsm.State, p fsm.Proposal, cmd 
 		c.Shown = rows
 		shown, commands, id = c, c.Commands, c.ID
 	}
-	if shown == nil || state.CheckSupported(shown) != nil {
+	if shown == nil {
 		return cmd
 	}
 	if isLarge(commands) {

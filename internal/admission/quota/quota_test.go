@@ -52,7 +52,7 @@ func (l *leader) submit(p *fsm.Proposal) error {
 }
 
 func (l *leader) writeAs(actor model.Actor, c fsm.Command) error {
-	parts, err := fsm.PartsUnder(l.store.State().ClusterVersion(), c, fmt.Sprint("write-", l.sent))
+	parts, err := fsm.Parts(c, fmt.Sprint("write-", l.sent))
 	require.NoError(l.t, err)
 	for _, part := range parts {
 		l.sent++

@@ -45,8 +45,9 @@ func FromSurvivor(current time.Time) Cause {
 // maxReason is the length in bytes to which a carried reason is shortened. It is below the limit of every command.
 const maxReason = 500
 
-// Amend returns the earlier state with an audit event of the cause. It applies the options and the current workload bindings as commands,
-// which therefore have audit events and notifications too. The result's NewEvents holds those events. now is in unix ms.
+// Amend returns the earlier state at the current state version, with an audit event of the cause. It applies the options and the current
+// workload bindings as commands, which therefore have audit events and notifications too. The result's NewEvents holds those events. now
+// is in unix ms.
 //
 // A kill, an abort or the freeze of the cluster that cannot be applied is an error. Any other mitigation is then left out, and Compare
 // lists it as lost.
@@ -72,8 +73,8 @@ func (c Cause) freeze() fsm.Command { return fsm.Freeze{Of: model.OfCluster, Rea
 // amend applies the optional commands and then the required ones, and returns the outcomes of the optional commands.
 func amend(earlier, current *fsm.State, cause Cause, optional, required []fsm.Command, now int64) (*fsm.State, []fsm.Outcome, error) {
 	commands := slices.Concat(optional, required) // a kill would prevent the revert of a guard
-	// Under older rules, a freeze holds less and a kill does not store its result.
-	if version := current.ClusterVersion(); len(commands) > 0 && version > earlier.ClusterVersion() {
+	// No server may run an old backup under its old rules, not even until the leader's next entry.
+	if version := max(current.ClusterVersion(), fsm.OldestLiveVersion); version > earlier.ClusterVersion() {
 		commands = slices.Insert(commands, 0, fsm.Command(fsm.RaiseVersion{Version: version}))
 	}
 	amended, outcomes, err := earlier.Amend(fsm.Amendment{

@@ -7,7 +7,6 @@ import (
 
 	"github.com/hoistflags/hoist/fsm"
 	"github.com/hoistflags/hoist/fsm/model"
-	"github.com/hoistflags/hoist/fsm/replay/stateversion"
 )
 
 // accept notes that a metric can use an outcome. An outcome without a value does not show that a quantile is instrumented.
@@ -48,9 +47,6 @@ func (c *Collector) recordAccepted(ctx context.Context) {
 	}
 	pending := maps.Clone(c.accepted)
 	c.mu.Unlock()
-	if c.cfg.Store.State().ClusterVersion() < stateversion.Totals {
-		return
-	}
 	for scope, names := range pending {
 		c.propose(ctx, fsm.RecordOutcomes{Scope: scope, Accepted: names})
 	}

@@ -8,7 +8,6 @@ import (
 
 	"github.com/hoistflags/hoist/fsm"
 	"github.com/hoistflags/hoist/fsm/model"
-	"github.com/hoistflags/hoist/fsm/replay/stateversion"
 	"github.com/hoistflags/hoist/internal/experiment/outcomes"
 	"github.com/hoistflags/hoist/internal/experiment/sequential"
 )
@@ -131,11 +130,6 @@ func (c *Collector) addBlocks(command *fsm.RecordOutcomes, s *subject, now time.
 	}
 	for _, r := range read {
 		r.addTo(command)
-	}
-	if c.cfg.Store.State().ClusterVersion() < stateversion.Totals {
-		for i := range command.Blocks {
-			command.Blocks[i].Verdicts = nil // the stored evidence still latches them
-		}
 	}
 }
 

@@ -10,7 +10,6 @@ import (
 	"github.com/agnivade/levenshtein"
 
 	"github.com/hoistflags/hoist/fsm/model"
-	"github.com/hoistflags/hoist/fsm/replay/stateversion"
 	"github.com/hoistflags/hoist/internal/experiment/outcomes"
 	"github.com/hoistflags/hoist/internal/format/spelling"
 )
@@ -210,8 +209,7 @@ func (c *Collector) intakeReport(s *subject, now time.Time, leads bool) *model.I
 	}
 	urgent := report.Halvings > 0 || report.UsersLostAt > 0
 	due := urgent || s.reportDue(in.reportedAt, now)
-	version := c.cfg.Store.State().ClusterVersion()
-	if !due || !storesIntake(version, s) {
+	if !due || !countsUsers(s.metrics) {
 		c.mu.Unlock()
 		return nil
 	}
@@ -227,11 +225,6 @@ func (c *Collector) intakeReport(s *subject, now time.Time, leads bool) *model.I
 	exposed, twoVariants := s.account.Exposed()
 	c.mu.Unlock()
 
-	if version < stateversion.WeightTests {
-		for i := range counts {
-			counts[i].LateControl, counts[i].LateTreatment = 0, 0
-		}
-	}
 	if stored := s.storedIntake; leads && (stored == nil || !slices.Equal(stored.Exposed, exposed) || stored.TwoVariants != twoVariants) {
 		report.Exposed, report.TwoVariants = exposed, twoVariants
 	}
@@ -250,14 +243,6 @@ func (c *Collector) intakeReport(s *subject, now time.Time, leads bool) *model.I
 		return nil
 	}
 	return report
-}
-
-// storesIntake reports whether the state machine stores the intake of a subject.
-func storesIntake(version int, s *subject) bool {
-	if version < stateversion.Totals {
-		return false
-	}
-	return countsUsers(s.metrics)
 }
 
 // lostUsers reports whether the state has counted users although this server knows none of them, and does not record that yet. Backups

@@ -26,8 +26,6 @@ func Strata(earlier [][]model.OutcomeCount, current []model.OutcomeCount, arm in
 
 // Score tests the totals after a block, and writes the change of the evidence, any new verdict and the planned end into the block.
 // before is the metric without the block. testOf returns the test of a treatment by the index of its arm.
-//
-// The caller must clear block.Verdicts while the cluster is below stateversion.Totals.
 func Score(before model.MetricOutcomes, block *model.OutcomeBlock, testOf func(arm int) Test) {
 	block.Evidence, block.Verdicts = make([]model.OutcomeEvidence, len(before.Arms)-1), nil
 	totals := make([]model.OutcomeCount, len(before.Arms))

@@ -18,7 +18,7 @@ type record struct {
 	Nodes     []storedNode `json:"nodes,omitempty"`
 	Flags     []flagRows   `json:"flags,omitempty"`
 
-	// Servers write these only once the cluster has state version 8, because older servers could not read the record.
+	// Records from before state version 8 lack these.
 	ByField  bool       `json:"byField,omitzero"`
 	Removals []flagRows `json:"removals,omitempty"` // the users who lose a feature when the request starts; fsm reads it too
 }

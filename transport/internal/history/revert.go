@@ -1,7 +1,6 @@
 package history
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"slices"
@@ -27,7 +26,6 @@ type planner struct {
 	*Past
 	scope    model.Scope
 	flags    map[node]*evaluator.Flag // the past definitions of the flags that changed since
-	dated    map[node]DatedFlag       // their end dates in state version 7
 	segments map[node]*evaluator.Segment
 	skipped  map[node]string // objects that keep their current definition, with the reason
 }
@@ -36,7 +34,7 @@ type planner struct {
 // experiment. An object that cannot be restored without doing so is skipped, as are the objects that it needs, and those outside the
 // actor's scope. So is a flag for whose past definition checkFlag returns a conflict. checkFlag may be nil.
 func (p *Past) Revert(ctx context.Context, by model.Actor, checkFlag func(*evaluator.Flag) error) (*Plan, error) {
-	r := &planner{Past: p, scope: model.Scope{Tenant: p.env.Tenant(), Environment: p.env.Key()}, dated: map[node]DatedFlag{},
+	r := &planner{Past: p, scope: model.Scope{Tenant: p.env.Tenant(), Environment: p.env.Key()},
 		flags: map[node]*evaluator.Flag{}, segments: map[node]*evaluator.Segment{}, skipped: map[node]string{}}
 	if err := r.decode(); err != nil {
 		return nil, err
@@ -66,7 +64,7 @@ func (p *Past) Revert(ctx context.Context, by model.Actor, checkFlag func(*evalu
 			}
 			plan.Batch.Commands = append(slices.Clip(plan.Commands), revert)
 		}
-		err := cmp.Or(ctx.Err(), p.log.state.CheckSupported(plan.Batch))
+		err := ctx.Err()
 		if err == nil {
 			err = p.log.state.Validate(plan.Batch)
 		}
@@ -99,8 +97,7 @@ func (pl *planner) decode() (err error) {
 		case n.kind == model.ObjectFlag:
 			pl.flags[n], err = evaluator.FlagOf(o.record)
 			if err == nil {
-				pl.dated[n] = WithFormerEnds(pl.log.state, pl.env, pl.env.WithMigratedDates(pl.flags[n], pl.Revision))
-				pl.flags[n] = pl.dated[n].Flag
+				pl.flags[n] = pl.env.WithMigratedDates(pl.flags[n], pl.Revision)
 			}
 		default:
 			pl.segments[n], err = evaluator.SegmentOf(o.record)
@@ -145,7 +142,7 @@ func (pl *planner) risks() []fsm.UndoRisk {
 
 // commands returns the commands for all objects that are not skipped.
 func (pl *planner) commands() []fsm.Command {
-	var deletions, ends, kills []fsm.Command
+	var deletions, kills []fsm.Command
 	updated, recreated := fsm.Content{StatesSchedules: true}, fsm.Content{}
 	for _, n := range sortedNodes(pl.objects) {
 		if pl.skipped[n] != "" {
@@ -167,7 +164,6 @@ func (pl *planner) commands() []fsm.Command {
 			continue
 		}
 		content.Flags, content.Schedules = append(content.Flags, then), append(content.Schedules, pl.fileSchedules(n)...)
-		ends = append(ends, pl.dated[n].Schedules...)
 		if pl.killsAgain(n) {
 			kills = append(kills, fsm.Kill{
 				Scope:  pl.scope,
@@ -177,7 +173,7 @@ func (pl *planner) commands() []fsm.Command {
 		}
 	}
 	// Deletions come first, because they free keys that differ only in case.
-	return slices.Concat(deletions, fsm.Diff(pl.scope, pl.env, updated, false), fsm.Diff(pl.scope, nil, recreated, false), ends, kills)
+	return slices.Concat(deletions, fsm.Diff(pl.scope, pl.env, updated, false), fsm.Diff(pl.scope, nil, recreated, false), kills)
 }
 
 // fileSchedules returns the file-defined schedules that a flag had at the point, or its current ones if those are unknown.

@@ -45,21 +45,9 @@ func (pl *planner) notes() []Note {
 		}
 	}
 	for _, n := range sortedNodes(flags) {
-		for _, text := range slices.Concat(pl.currentOverrideNotes(n), pl.pastOverrideNotes(n), pl.leftOutNotes(n)) {
+		for _, text := range slices.Concat(pl.currentOverrideNotes(n), pl.pastOverrideNotes(n)) {
 			out = append(out, Note{NoteOverride, n.kind, n.key, fmt.Sprintf("flag %s: %s", n.key, text)})
 		}
-	}
-	return out
-}
-
-// leftOutNotes names the targets of a flag whose end schedules have passed.
-func (pl *planner) leftOutNotes(n node) (out []string) {
-	if pl.skipped[n] != "" {
-		return nil
-	}
-	dates := pl.dated[n].LeftOut
-	for _, key := range dates.Keys() {
-		out = append(out, fmt.Sprintf("the revert leaves out %.80q, whose end date %s has passed", key, dates[key]))
 	}
 	return out
 }

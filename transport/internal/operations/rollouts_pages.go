@@ -10,7 +10,6 @@ import (
 	"github.com/hoistflags/hoist/fsm"
 	"github.com/hoistflags/hoist/fsm/definitions/pageerrors"
 	"github.com/hoistflags/hoist/fsm/model"
-	"github.com/hoistflags/hoist/fsm/replay/stateversion"
 	"github.com/hoistflags/hoist/internal/leader/builtinplan"
 	hoistv1 "github.com/hoistflags/hoist/transport/api/hoist/v1"
 )
@@ -23,11 +22,10 @@ type pageTraffic struct {
 	perSecond         float64  // the reads of the reporting pages
 	areAlone          bool     // pages read the flag, and no other application does
 	isVisible         bool     // pages can read the flag
-	isSupported       bool     // the cluster can check page errors
 }
 
 func (rollouts Rollouts) readPageTraffic(env *fsm.Environment, flag *hoistv1.FlagUsage, period time.Duration) pageTraffic {
-	t := pageTraffic{isVisible: isClientVisible(env, flag.GetKey()), isSupported: supportsPageErrors(rollouts.store.State())}
+	t := pageTraffic{isVisible: isClientVisible(env, flag.GetKey())}
 	for _, a := range flag.GetApplications() {
 		switch {
 		case !t.isVisible:
@@ -43,17 +41,10 @@ func (rollouts Rollouts) readPageTraffic(env *fsm.Environment, flag *hoistv1.Fla
 	return t
 }
 
-func supportsPageErrors(state *fsm.State) bool {
-	return state.ClusterVersion() >= stateversion.PageErrors
-}
-
 // advise returns how a rollout that does not check the pages can do so.
 func (t pageTraffic) advise() string {
-	switch {
-	case len(t.reporting) == 0:
+	if len(t.reporting) == 0 {
 		return adviseReportErrors
-	case !t.isSupported:
-		return "to check the errors that pages report, upgrade all servers and run `hoist cluster finalize`"
 	}
 	return "to check the errors that pages report, use the built-in plan with a step below 100 % and without --allow page-errors, " +
 		"or add `{name: page-errors, interval: 10s, outcomes: {metric: \"hoist:page-errors\"}}` to your plan's background metrics"
@@ -75,7 +66,7 @@ func (rollouts Rollouts) chooseChecks(ctx context.Context, env *fsm.Environment,
 		return builtinplan.OnlyRequests
 	}
 	switch t := rollouts.readTraffic(ctx, env, s.Flag); {
-	case len(t.pages.reporting) == 0 || !t.pages.isSupported:
+	case len(t.pages.reporting) == 0:
 		return builtinplan.OnlyRequests
 	case len(t.counting) > 0 || t.countsRequests && len(t.gaps) > 0:
 		return builtinplan.RequestsAndPages
@@ -90,9 +81,7 @@ func checksPages(p *model.Plan) bool {
 
 // addToOverview adds what a rollout checks in pages, and how long that takes.
 func (t pageTraffic) addToOverview(r *model.Rollout, out *hoistv1.StartRolloutResponse) {
-	if t.isSupported {
-		out.Overview.ReportingPages = t.reporting
-	}
+	out.Overview.ReportingPages = t.reporting
 	_, isBuiltIn := builtinplan.OptionsOf(r)
 	if !checksPages(r.Plan()) {
 		if len(t.reporting) > 0 && !r.Plan().Analysis.None && !isBuiltIn && len(r.Compared) == 0 {

@@ -42,16 +42,12 @@ func (wr *writer) prepareGuard(ctx context.Context, w *checkedWrite, p *fsm.Prop
 	if err != nil {
 		return err
 	}
-	unsupported := wr.store.State().CheckGuardsSupported()
 	switch {
 	case options == nil:
-	case options.For == 0 && (unsupported != nil || !fsm.Guardable(cmd)):
+	case options.For == 0 && !fsm.Guardable(cmd):
 		return nil // there is no default to override
 	case options.For > 0:
 		if err := wr.awaitAcknowledged(ctx); err != nil { // the template may be new
-			return err
-		}
-		if err := wr.store.State().CheckGuardsSupported(); err != nil {
 			return err
 		}
 	}

@@ -12,12 +12,13 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/hoistflags/hoist/fsm"
 	"github.com/hoistflags/hoist/fsm/model"
 	"github.com/hoistflags/hoist/rollout"
 )
 
-// providerStateVersions has the state version of each provider that was released before version 4.
-var providerStateVersions = map[string]int{"prometheus": 1, "web": 1, "burnRate": 1, "traffic": 3, "outcomes": 3}
+// releasedProviders lists the providers that every server of a running cluster supports.
+var releasedProviders = []string{"prometheus", "web", "burnRate", "traffic", "outcomes", "requests"}
 
 // computedProviders lists the providers that the controller computes without a client of their own.
 var computedProviders = []string{"burnRate", "traffic", "outcomes", "requests"}
@@ -48,15 +49,12 @@ func TestProviders_AreComplete_Long(t *testing.T) {
 			m, settings := model.Metric{Name: "m"}, reflect.New(field.Type.Elem())
 			reflect.ValueOf(&m).Elem().FieldByIndex(field.Index).Set(settings)
 			require.Equal(t, name, m.Provider().Name, "step 2: add a row to metricProviders in fsm/model/metric_provider.go")
-			if since, released := providerStateVersions[name]; released {
-				require.Equal(t, since, m.Provider().Since, "the state version of a released provider must not change")
-			} else {
-				require.GreaterOrEqual(t, m.Provider().Since, 4, "step 2: set since to the state version in development")
-			}
 			if m.Requests != nil { // all of its settings are optional
 				m.Requests.MinRequests = new(0)
 			}
 			plan := model.Plan{Steps: []model.Step{{Analysis: &model.StepAnalysis{Metrics: []model.Metric{m}}}}}
+			isGated := fsm.NewStore().State().CheckSupported(fsm.StartRollout{Plan: &plan}) != nil
+			require.Equal(t, !slices.Contains(releasedProviders, name), isGated, "step 2: gate a new provider in StartRollout.minStateVersion")
 			require.ErrorContains(t, plan.Check(), "/metrics/0/"+name+"/", "step 2: validate must reject empty settings")
 			if !slices.Contains(computedProviders, name) {
 				requireProviderClient(t, &m, settings.Elem())

@@ -193,9 +193,6 @@ func restoredAccess(c fsm.SetWorkloads, state *fsm.State) (widened *fsm.Token) {
 }
 
 func (p *bindingsPublisher) propose(ctx context.Context, c fsm.SetWorkloads) (err error) {
-	if err := p.store.State().CheckSupported(c); err != nil {
-		return err
-	}
 	proposal := &fsm.Proposal{Actor: model.Actor{Kind: model.ActorSystem, ID: "workloads_file"}}
 	proposal.Command, err = fsm.EncodeCommand(c)
 	if err != nil {

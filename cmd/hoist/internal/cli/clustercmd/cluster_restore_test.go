@@ -9,8 +9,8 @@ import (
 	hoistv1 "github.com/hoistflags/hoist/transport/api/hoist/v1"
 )
 
-func TestRestoreOptions_RejectsBackupOfNewerCluster(t *testing.T) {
+func TestCheckBackupSupported_RejectsBackupOfNewerCluster(t *testing.T) {
 	status := &hoistv1.ClusterStatusResponse{ClusterVersion: 9}
-	require.NoError(t, restoreOptions{}.checkSupported(cluster.Manifest{ClusterVersion: 9}, status))
-	require.ErrorContains(t, restoreOptions{}.checkSupported(cluster.Manifest{ClusterVersion: 10}, status), "the servers are too old")
+	require.NoError(t, checkBackupSupported(cluster.Manifest{ClusterVersion: 9}, status))
+	require.ErrorContains(t, checkBackupSupported(cluster.Manifest{ClusterVersion: 10}, status), "the servers are too old")
 }

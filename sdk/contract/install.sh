@@ -92,13 +92,11 @@ python)
 	cp "$root/sdk/python/tests/contract_service.py" service.py
 	;;
 java)
-	# The second dependency is that of release f3aa2d4. It must resolve to the same jar.
 	cat >pom.xml <<-POM
 		<project>
 		<modelVersion>4.0.0</modelVersion><groupId>example</groupId><artifactId>service</artifactId><version>1</version>
 		<dependencies>
 		$(sed -n '/^<dependency>/,/^<\/dependency>/p; /^<\/dependency>/q' "$guide")
-		<dependency><groupId>com.github.hoistflags</groupId><artifactId>hoistflags</artifactId><version>0.1.0</version></dependency>
 		</dependencies>
 		</project>
 	POM

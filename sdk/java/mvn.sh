@@ -4,19 +4,16 @@
 set -euo pipefail
 cd "$(dirname "$0")"
 version=$(../../tools/version.sh maven)
-sdk=.pom-$$.xml starter=spring-boot-starter/.pom-$$.xml relocation=$PWD/.relocation-$$.xml
-trap 'rm -f "$sdk" "$starter" "$relocation"' EXIT
+sdk=.pom-$$.xml starter=spring-boot-starter/.pom-$$.xml
+trap 'rm -f "$sdk" "$starter"' EXIT
 
 copy_with_version() { sed "s/0\.0\.0-SNAPSHOT/$version/" "$1" >"$2"; }
 # C1 and the serial collector start Maven in about half the time.
 run_maven() { MAVEN_OPTS="-XX:TieredStopAtLevel=1 -XX:+UseSerialGC ${MAVEN_OPTS:-}" mvn -q -B -f "$@"; }
 
 copy_with_version pom.xml "$sdk"
+run_maven "$sdk" "$@"
 if [[ " $* " = *" install "* ]]; then
-	copy_with_version relocation.xml "$relocation"
 	copy_with_version spring-boot-starter/pom.xml "$starter"
-	run_maven "$sdk" "$@" install:install-file -Dpackaging=pom -Dfile="$relocation" -DpomFile="$relocation"
 	run_maven "$starter" "$@"
-else
-	run_maven "$sdk" "$@"
 fi

@@ -64,7 +64,7 @@ func TestExperiment_Lifecycle(t *testing.T) {
 func TestExperimentPlan_ComputesSampleSize_Long(t *testing.T) {
 	require.Contains(t, mustRun(t, "experiment", "plan", "--rate", "20", "--change", "50", "--users-per-day", "1000"),
 		"\nif created with --planned-users ")
-	require.Contains(t, mustRun(t, "experiment", "plan", "--rate", "20", "--days", "2", "--people-per-day", "1000"),
+	require.Contains(t, mustRun(t, "experiment", "plan", "--rate", "20", "--days", "2", "--users-per-day", "1000"),
 		"2000 in total: enough to detect an increase of")
 	var plan struct{ PlannedUsers, PlannedEndUsers float64 }
 	require.NoError(t,

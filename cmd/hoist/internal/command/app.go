@@ -24,7 +24,6 @@ import (
 	"time"
 
 	"github.com/spf13/cobra"
-	"github.com/spf13/pflag"
 
 	"github.com/hoistflags/hoist/cmd/hoist/internal/failure"
 	"github.com/hoistflags/hoist/cmd/hoist/internal/input"
@@ -140,17 +139,6 @@ func SubjectOf(c *cobra.Command) (names, options []string) {
 		names, options = append(names, pair[0]), append(options, pair[1])
 	}
 	return names, options
-}
-
-// OldName makes an option also work under a former or a commonly guessed name, which the help does not show.
-func OldName(f *pflag.FlagSet, name, old string) {
-	inner := f.GetNormalizeFunc()
-	f.SetNormalizeFunc(func(f *pflag.FlagSet, given string) pflag.NormalizedName {
-		if given == old {
-			given = name
-		}
-		return inner(f, given)
-	})
 }
 
 // Printing adds -o with the formats that the command supports. The first is the default.

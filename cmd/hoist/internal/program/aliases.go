@@ -94,7 +94,7 @@ func addAliases(parent *cobra.Command) {
 		f := c.Flags()
 		for _, pair := range slices.Concat(optionAliases, commandOptionAliases[c.CommandPath()]) {
 			if f.Lookup(pair[0]) == nil && f.Lookup(pair[1]) != nil {
-				command.OldName(f, pair[1], pair[0])
+				addOptionAlias(f, pair[1], pair[0])
 			}
 		}
 		if format := f.Lookup(
@@ -140,4 +140,15 @@ func optionError(c *cobra.Command, err error) error {
 		}
 	}
 	return usage
+}
+
+// addOptionAlias makes an option also work under a commonly guessed name, which the help does not show.
+func addOptionAlias(f *pflag.FlagSet, name, alias string) {
+	inner := f.GetNormalizeFunc()
+	f.SetNormalizeFunc(func(f *pflag.FlagSet, given string) pflag.NormalizedName {
+		if given == alias {
+			given = name
+		}
+		return inner(f, given)
+	})
 }

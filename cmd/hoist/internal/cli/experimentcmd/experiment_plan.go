@@ -156,7 +156,6 @@ final test at that size, which needs the fewest users. Without --users-per-day t
 	f.Float64Var(&s.Days, "days", 0, "the duration, instead of --change: computes the smallest detectable increase")
 	f.IntVar(&q.Treatments, "treatments", 1, "number of variants in addition to the control")
 	f.Float64Var(&q.UsersPerDay, "users-per-day", 0, "users who see the flag for the first time each day")
-	command.OldName(f, "users-per-day", "people-per-day")
 	input.PercentListFlag(f, &s.weights, "weights", "percentages of all variants, control first, instead of --treatments: 80,20")
 	c.MarkFlagsMutuallyExclusive("weights", "treatments")
 	return a.Printing(c, "table", "json", "yaml")

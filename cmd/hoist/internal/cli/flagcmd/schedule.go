@@ -69,7 +69,6 @@ twice means the first occurrence.`,
 	f.StringVar(&o.name, "name", "", "display name")
 	f.StringVar(&o.rule, "rule", "", "ID of the rule to override, instead of the default")
 	f.BoolVar(&o.permanent, "permanent", false, "edit the flag itself, once, instead of overriding it")
-	command.OldName(f, "permanent", "land")
 	f.StringArrayVar(&o.metadata, "metadata", nil, "NAME=TEXT to store with the schedule; repeat for more")
 	c.RunE = func(cmd *cobra.Command, args []string) error {
 		schedule, err := o.build(a, cmd, args[0])

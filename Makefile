@@ -274,11 +274,10 @@ NPM_CI   = npm ci --no-audit --no-fund --prefer-offline --loglevel error
 	cd $* && $(NPM_CI)
 
 .PHONY: package-node sdk-node bench-node
-# The package-NAME targets also write the file names with 0.1.0, which scripts for earlier releases use.
 package-node: $(NODE_SDK)/node_modules/.package-lock.json ## Build the Node SDK into bin/hoistflags.tgz (needs Node)
 	@rm -f bin/hoistflags*.tgz
 	tools/package/sdk.sh node bin
-	@mv bin/hoistflags-*.tgz bin/hoistflags.tgz && cp bin/hoistflags.tgz bin/hoistflags-0.1.0.tgz
+	@mv bin/hoistflags-*.tgz bin/hoistflags.tgz
 
 sdk-node: build package-node ## Lint the Node SDK, test it against hoist, and try the packed file outside the checkout
 	tools/package/lint.sh bin/hoistflags.tgz
@@ -299,7 +298,7 @@ $(NODE_BUILD): $(NODE_SDK)/node_modules/.package-lock.json \
 package-browser: sdk/browser/node_modules/.package-lock.json ## Build the browser SDK into bin/browser/hoistflags-browser.tgz (needs Node)
 	@rm -rf bin/browser
 	tools/package/sdk.sh browser bin/browser
-	@cd bin/browser && mv *.tgz hoistflags-browser.tgz && cp hoistflags-browser.tgz hoistflags-browser-0.1.0.tgz
+	@cd bin/browser && mv *.tgz hoistflags-browser.tgz
 
 sdk-browser: build package-browser ## Lint the browser SDK, and test the packed file outside the checkout in Chromium against hoist
 	tools/package/lint.sh bin/browser/hoistflags-browser.tgz
@@ -318,7 +317,6 @@ $(JAVA_JAR): VERSION sdk/java/pom.xml $(shell find sdk/java/src -type f)
 .PHONY: package-java sdk-java same-answers-java bench-java
 package-java: ## Build the Java SDK and install it in the local Maven repository (needs Java 17 and Maven)
 	sdk/java/mvn.sh -DskipTests install
-	@cp $(JAVA_JAR) sdk/java/target/hoistflags-0.1.0.jar
 	@echo "installed io.github.hoistflags:hoistflags:$$(tools/version.sh maven)"
 
 sdk-java: build ## Check the format of the Java SDK, test and install it, and try the jar outside the checkout
@@ -382,7 +380,7 @@ contract-oldest: build $(contract_packages) bin/runtimes/oldest ## Run the contr
 contract-newest: build $(contract_packages) bin/runtimes/newest ## Run the contract tests on the newest Go, Node, Python and Java (needs micromamba)
 	GOTOOLCHAIN=$(NEWEST_GO) $(call with_runtimes,bin/runtimes/newest) $(CONTRACT)
 
-# bench/pauses builds the SDKs of this tree and of released ones with these names.
+# bench/pauses builds the SDKs of this tree and of the previous release with these names.
 contract-service-node contract-service-java: contract-service-%: package-%
 
 ##@ Web UI
@@ -415,14 +413,20 @@ docs: bin/mdbook tools/docs/node_modules/.package-lock.json ## Build the manual 
 ##@ Compatibility
 
 .PHONY: compat compat-server release
-compat: compat-server sdk-releases ## Check backward compatibility with the programs, scripts and data of every release; RELEASES=newest builds only that release
+compat: compat-server sdk-releases ## Check backward compatibility with the programs of the previous release, and the data of every release
 compat-server: build
-	@tools/compat.sh $(RELEASES)
+	@tools/compat.sh
 
 .PHONY: sdk-releases
-sdk-releases: RUN = ^TestSDKs_$(if $(filter newest,$(RELEASES)),WorkWithEveryRelease/$(shell tools/newest-release.sh))
-sdk-releases: build $(PYTHON_TOOLS) $(NODE_BUILD) ## Run the Go, Node and Python SDKs against every released server and edge
-	cd conformance && HOIST_BINARY=$(abspath $(BIN)) HOIST_PYTHON=$(abspath $(PYTHON_TOOLS))/bin/python $(TEST) -count=1 -parallel 3 -timeout 60m -run '$(RUN)' ./released
+sdk-releases: build $(PYTHON_TOOLS) $(NODE_BUILD) ## Run the Go, Node and Python SDKs against the server and the edge of the previous release
+	cd conformance && HOIST_BINARY=$(abspath $(BIN)) HOIST_PYTHON=$(abspath $(PYTHON_TOOLS))/bin/python $(TEST) -count=1 -parallel 3 -timeout 60m -run '^TestSDKs_' ./released
+
+.PHONY: go-get next-version
+go-get: ## Check that go get and go install work for a tagged release
+	cd conformance && GOGC=400 $(TEST) -count=1 -timeout 30m -run '^TestGo(Get|Install)_' ./released
+
+next-version: build ## Upgrade servers and edges to a build with the next state version (compiles hoist once more)
+	GOGC=400 HOIST_BINARY=$(abspath $(BIN)) HOIST_RELEASES=1 $(TEST) -count=1 -timeout 60m -run '^TestNextVersion_' ./chaos
 
 NEWEST_GO_BIN = bin/$(NEWEST_GO)/hoist
 WITH_NEWEST_GO = GOTOOLCHAIN=$(NEWEST_GO) $(MAKE) --no-print-directory BIN=$(NEWEST_GO_BIN)

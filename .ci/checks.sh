@@ -3,7 +3,7 @@
 #
 # TIER   first    runs always, and a failure ends the run
 #        always   runs always
-#        changed  runs for a release, or if one of its paths has changed since the newest release and since it last passed
+#        changed  runs for a release, or if one of its paths has changed since the previous release and since it last passed
 #        release  runs for a release
 #        named    is a part of another check, and runs only if it is named
 # QUEUE  Checks of one queue run in order, beside those of the other queues. A check with "-" runs alone, after all checks above it.
@@ -21,14 +21,14 @@ check test            first   go   hoist,servers                       make_slow
 check manual          named   -    hoist                               go_test -run '^Test(Manual|Glossary|ShellExamples)_' ./docs ./cmd/hoist/internal/program
 
 check test-long       always  go   hoist,servers                       make_target test-long
-check compat-build    always  low  -                                   build_newest_release
+check compat-build    always  low  -                                   build_previous_release
 check chaos           always  -    hoist,servers                       make_target chaos DURATION=40s
 
 check tools           always  go   -                                   test_tools
 check rest            always  go   hoist,python3                       make_target rest
 check conformance     always  go   hoist,servers                       make_target conformance
 check terraform       changed go   hoist,servers,tofu                  make_target terraform
-check compat          always  go   hoist,npx                           make_target compat-server RELEASES=newest
+check compat          always  go   hoist,npx                           make_target compat-server
 check importers       changed go   npm,python3                         make_target importers
 check packages        changed go   debian,root                         check_packages
 
@@ -40,7 +40,7 @@ check sdk-python      always  sdk  hoist,python3                       make_targ
 check sdk-browser     always  sdk  hoist,debian,npm,chromium           make_target sdk-browser
 check same-answers    always  sdk  npm,python3                         make_target same-answers
 check sdk-nextjs      changed sdk  hoist,npm                           make_target sdk-nextjs
-check sdk-releases    always  sdk  hoist,npm,python3                   make_target sdk-releases RELEASES=newest
+check sdk-releases    always  sdk  hoist,npm,python3                   make_target sdk-releases
 check frameworks      always  sdk  hoist,npm,python3,mvn               make_target frameworks
 check checkweb        always  sdk  hoist,servers,npm,python3,chromium  make_slow_target checkweb -o web
 check contract        always  sdk  hoist,debian,oldest,npm,python3     run_contract_tests
@@ -57,7 +57,8 @@ check race-cluster    changed -    cc                                  make_targ
 check race-transport  release -    servers,cc                          make_slow_target race PKG=./transport/...
 check race-rollout    release -    servers,cc                          make_target race PKG=./rollout/...
 check race-server     release -    servers,cc                          make_target race PKG='./chaos ./cmd/hoist/internal/server ./cmd/hoist/internal/backup'
-check compat-all      release -    hoist,npm,python3                   make_slow_target compat
+check go-get          release -    -                                   make_slow_target go-get
+check next-version    release -    hoist                               make_slow_target next-version
 check demo            release -    hoist                               timeout 120 bin/hoist demo --chaos --duration 20s --rate 500 -o json
 check test-newest-go  release -    servers,newest-go                   make_slow_target test-newest-go modules-newest-go
 check compat-go       release -    newest-go                           make_target compat-go
@@ -82,7 +83,7 @@ paths docs          docs tools/docs
 paths manual        '*.md' examples
 paths lint          '*.sh' .ci .golangci.yml tools 'bench/*.py' 'bench/*.mjs' ':!tools/docs'
 paths test          go.mod go.sum Makefile
-paths tools         .ci tools/{cached,check,newest-release,test-packages}.sh
+paths tools         .ci tools/{cached,check,previous-release,test-packages}.sh
 paths rest          conformance/rest
 paths conformance   conformance/{java,node,python} examples/{proxies,react-page} README.md docs/getting-started.md \
 	docs/guides/{api,event-export,triggers}.md docs/operations/install.md
@@ -120,9 +121,10 @@ go_test() { HOIST_BINARY=$PWD/bin/hoist tools/gotest.sh -count=1 "$@"; }
 simulate() { GOGC=400 go test -vet=off -v -count=1 -timeout 3h "$1" -run '^TestSimulation' -runs "$2"; }
 
 # In a shallow clone there is nothing to build yet; the check "compat" fetches the history.
-build_newest_release() {
+build_previous_release() {
 	local commit
-	if commit=$(tools/newest-release.sh); then tools/released.sh "$commit"; fi
+	commit=$(tools/previous-release.sh)
+	if git cat-file -e "$commit^{commit}" 2>/dev/null; then tools/released.sh "$commit"; fi
 }
 
 check_format() {

@@ -5,7 +5,7 @@ cd "$(dirname "$0")/.."
 repository=$(mktemp -d)
 export GOTEST=$PWD/tools/gotest.sh
 trap 'rm -rf "$repository"' EXIT
-tar -c .ci tools/{cached.sh,check.sh,newest-release.sh,oldest-go.sh,test-packages.sh,versions.env} | tar -x -C "$repository"
+tar -c .ci tools/{cached.sh,check.sh,previous-release.sh,oldest-go.sh,test-packages.sh,versions.env} | tar -x -C "$repository"
 cd "$repository"
 mkdir bin chart inner middle outer skipped
 echo /bin/ >.gitignore
@@ -55,7 +55,7 @@ commit() { git add -A && git -c user.name=test -c user.email=test@localhost comm
 record_release() {
 	local folder
 	folder=conformance/released/$(git rev-parse --short=7 HEAD)
-	mkdir -p "$folder" && touch "$folder/api.binpb" && commit
+	rm -rf conformance/released && mkdir -p "$folder" && touch "$folder/api.binpb" && commit
 }
 
 # expect CODE PATTERN COMMAND... requires the exit code, and a line of output that matches.

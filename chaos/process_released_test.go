@@ -20,15 +20,15 @@ import (
 	"github.com/hoistflags/hoist/fsm"
 )
 
-// firstRelease is the oldest release that works with this one.
-const firstRelease = "17a7bf1"
-
-// releasedBinary returns the binary of a release, which is built once from the history of this clone.
-func releasedBinary(t *testing.T, commit string) string {
+// previousBinary returns the binary of the previous release, which is built once from the history of this clone.
+func previousBinary(t *testing.T) string {
 	t.Helper()
 	if os.Getenv("HOIST_RELEASES") == "" {
-		t.Skip("builds earlier releases; run it with: make compat")
+		t.Skip("builds the previous release; run it with: make compat")
 	}
+	name, err := exec.Command(filepath.Join("..", "tools", "previous-release.sh")).Output()
+	require.NoError(t, err)
+	commit := strings.TrimSpace(string(name))
 	if exec.Command("git", "cat-file", "-e", commit+"^{commit}").Run() != nil {
 		t.Skipf("commit %s is not in the history of this clone; fetch it with: git fetch --unshallow", commit)
 	}
@@ -90,11 +90,11 @@ func servedValues(t *testing.T, edge string, keys ...string) string {
 	return strings.Join(out, " ")
 }
 
-// Edges of the first, the current and the next release subscribe to one server while it is upgraded from the first release to the next. No
-// edge stops at a flag that it cannot read, and each receives every kill.
-func TestReleases_EdgesFollowUpgradedServer(t *testing.T) {
-	first, this, next := releasedBinary(t, firstRelease), hoistBinary(t), hoistBinary(t, "nextversion")
-	runs := first
+// Edges of this and the next release subscribe to one server while it is upgraded from this release to the next. No edge stops at a flag
+// that it cannot read, and each receives every kill.
+func TestNextVersion_EdgesFollowUpgradedServer(t *testing.T) {
+	this, next := hoistBinary(t), hoistBinary(t, "nextversion")
+	runs := this
 	w := startProcessCluster(t, chaos.NewHistory(time.Now()), chaos.ProcessConfig{Nodes: 1, Binaries: func(string) string { return runs }})
 	write := func(procedure, body string) {
 		t.Helper()
@@ -111,8 +111,8 @@ func TestReleases_EdgesFollowUpgradedServer(t *testing.T) {
 			`","type":"boolean","enabled":true,"variants":[{"key":"on","value":true},{"key":"off","value":false}],"off":"off","default":{"variant":"on"}`+
 			more+`}`)
 	}
-	releases := []string{"first", "this", "next"}
-	edges := []string{startEdge(t, first, w.Address("n1")), startEdge(t, this, w.Address("n1")), startEdge(t, next, w.Address("n1"))}
+	releases := []string{"this", "next"}
+	edges := []string{startEdge(t, this, w.Address("n1")), startEdge(t, next, w.Address("n1"))}
 	serve := func(why string, want ...string) {
 		t.Helper()
 		for i, edge := range edges {
@@ -124,7 +124,7 @@ func TestReleases_EdgesFollowUpgradedServer(t *testing.T) {
 	}
 	put("newer", "")
 	put("other", "")
-	serve("a server of the first release", "true true", "true true", "true true")
+	serve("a server of this release", "true true", "true true")
 
 	require.NoError(t, w.Stop("n1"))
 	runs = next
@@ -135,11 +135,11 @@ func TestReleases_EdgesFollowUpgradedServer(t *testing.T) {
 		time.Minute, 100*time.Millisecond)
 	put("newer", `,"rules":[{"id":"a","if":[{"attribute":"plan","operator":"present"}],"then":{"variant":"off"}}]`)
 	write("Kill", `"key":"other"`)
-	serve("a flag that only the next release can read", "FLAG_NOT_FOUND false", "true false", "false false")
-	require.Contains(t, getReadyz(t, edges[1]), "needs a newer release of this edge to read newer")
+	serve("a flag that only the next release can read", "true false", "false false")
+	require.Contains(t, getReadyz(t, edges[0]), "needs a newer release of this edge to read newer")
 	write("Unkill", `"key":"other"`)
 	write("Kill", `"key":"newer"`)
-	serve("its kill", "false true", "false true", "false true")
+	serve("its kill", "false true", "false true")
 }
 
 func getReadyz(t *testing.T, edge string) string {
@@ -151,19 +151,10 @@ func getReadyz(t *testing.T, edge string) string {
 	return string(body)
 }
 
-// The servers of a release are upgraded one at a time under load. Two are downgraded again, one of them after all were upgraded. Writes
-// continue, no acknowledged write is lost, and the states are equal.
+// The servers of the previous release are upgraded one at a time under load. Two are downgraded again, one of them after all were upgraded.
+// Writes continue, no acknowledged write is lost, and the states are equal.
 func TestReleases_RollingUpgradeLosesNoWrite(t *testing.T) {
-	releases, err := filepath.Glob("../conformance/released/*/api.binpb")
-	require.NoError(t, err)
-	require.NotEmpty(t, releases)
-	for _, release := range releases {
-		commit := filepath.Base(filepath.Dir(release))
-		t.Run(commit, func(t *testing.T) { testRollingUpgrade(t, releasedBinary(t, commit), hoistBinary(t)) })
-	}
-}
-
-func testRollingUpgrade(t *testing.T, older, this string) {
+	older, this := previousBinary(t), hoistBinary(t)
 	var mu sync.Mutex
 	runs := map[string]string{}
 	h := chaos.NewHistory(time.Now())

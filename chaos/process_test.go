@@ -25,7 +25,7 @@ func hoistBinary(t *testing.T, tags ...string) string {
 		t.Skip("starts processes")
 	}
 	if len(tags) > 0 && os.Getenv("HOIST_RELEASES") == "" {
-		t.Skip("compiles the program once more, as another release; run it with: make compat")
+		t.Skip("compiles the program once more, as another release; run it with: make next-version")
 	}
 	if path := os.Getenv("HOIST_BINARY"); path != "" && len(tags) == 0 {
 		require.FileExists(t, path) // also keeps go test from repeating the result of an older build

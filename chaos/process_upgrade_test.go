@@ -46,7 +46,7 @@ func finalizeUpgrade(t *testing.T, w *chaos.Processes, node string) {
 
 // A cluster is upgraded to the next release one node at a time, under load. No server exits and the states stay equal. New commands are
 // rejected until all servers support them, and a downgrade is impossible afterwards.
-func TestReleases_RollingUpgradeRaisesStateVersion(t *testing.T) {
+func TestNextVersion_RollingUpgradeRaisesStateVersion(t *testing.T) {
 	t.Parallel()
 	next, this := hoistBinary(t, "nextversion"), hoistBinary(t)
 	var mu sync.Mutex

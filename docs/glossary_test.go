@@ -42,7 +42,7 @@ var (
 	codeExtensions  = []string{".ts", ".tsx", ".js", ".mjs", ".jsx", ".py", ".json"}
 	// skipped holds recorded data, generated files, and text that released versions have stored.
 	skipped = regexp.MustCompile(
-		`testdata/|^conformance/released/(\w{7}/|script/|.*\.txt)|^web/dist/|^transport/api/|lock\.json$|^evaluator/message/frozen\.go$|glossary_test\.go$`,
+		`testdata/|^conformance/released/(\w{7}/|.*\.txt)|^web/dist/|^transport/api/|lock\.json$|^evaluator/message/frozen\.go$|glossary_test\.go$`,
 	)
 
 	stringOrComment = regexp.MustCompile(`"(?:[^"\\\n]|\\.)*"|(?://|#|^\s*\*|/\*).*|>[^<>{}=]+<`)

@@ -9,18 +9,16 @@ export CGO_ENABLED=0 GOFLAGS='-trimpath -gcflags=all=-dwarf=false -tags=disable_
 
 git archive "$commit" | tar -x -C "$source"
 binary=$(tools/released.sh "$commit")
-cp "$binary" "$source/hoist"
-scripts=(cmd/hoist/testdata/*/make.sh) # they are alike: any of them makes the data of a new release
-mkdir -p "conformance/released/$commit" "cmd/hoist/testdata/$commit"
+rm -r "conformance/released/$(tools/previous-release.sh)"
+mkdir "conformance/released/$commit"
 
 echo "Go API, protobuf API"
 (cd conformance && HOIST_SOURCE=$source go test -count=1 -run '^TestGoAPI_' ./released -update)
 (cd "$source/transport/proto" && npx --yes @bufbuild/buf@1.75.0 build --exclude-source-info -o "$top/conformance/released/$commit/api.binpb")
 echo "commands, options, settings, routes, JSON fields, metrics"
-(cd conformance && HOIST_BINARY=$source/hoist go test -count=1 -run '^TestInterface_KeepsReleasedItems$' ./released -update)
+(cd conformance && HOIST_BINARY=$binary go test -count=1 -run '^TestInterface_KeepsReleasedItems$' ./released -update)
 echo "data: a data directory, a backup, the files of an edge and an SDK, an audit export"
-[ -f "cmd/hoist/testdata/$commit/make.sh" ] || cp "${scripts[0]}" "cmd/hoist/testdata/$commit/make.sh"
-"cmd/hoist/testdata/$commit/make.sh" "$source"
+cmd/hoist/testdata/record.sh "$commit" "$source"
 echo "the client that go get gives to users of the OpenFeature provider"
 tools/require-client.sh "$commit"
 git status --short conformance cmd/hoist/testdata transport/openfeature

@@ -63,7 +63,7 @@ func main() {
 	}
 	b := &benchmark{}
 	flag.StringVar(&b.binaries[0], "hoist", "../bin/hoist", "the checkout's binary")
-	baseline := flag.String("baseline", "987a1923", "the release to compare with")
+	baseline := flag.String("baseline", "", "the commit to compare with (default: the previous release)")
 	rows := flag.String("rows", "", "some of "+strings.Join(names, ",")+" (default: all)")
 	flag.IntVar(&b.rounds, "rounds", 5, "rounds of each throughput row; a failover row has twice as many, plus one")
 	flag.IntVar(&b.loops, "loops", 32, "busy loops of the row busy")
@@ -87,6 +87,11 @@ func (b *benchmark) run(baseline, rows string, known []string) (err error) {
 	}
 	if b.rounds < 1 || b.loops < 0 || b.duration <= 0 {
 		return errors.New("invalid options: -rounds and -duration must be positive, and -loops must not be negative")
+	}
+	if baseline == "" {
+		if baseline, err = harness.Output(exec.Command("../tools/previous-release.sh")); err != nil {
+			return err
+		}
 	}
 	b.binaries[1], err = harness.Output(exec.Command("../tools/released.sh", baseline))
 	if err != nil {

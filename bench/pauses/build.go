@@ -24,6 +24,11 @@ func buildPairs(hoist, commit string, languages []string) (pairs [][2]program, e
 	if err != nil {
 		return nil, err
 	}
+	if commit == "" {
+		if commit, err = runIn(root, "tools/previous-release.sh"); err != nil {
+			return nil, err
+		}
+	}
 	source := filepath.Join(root, "bin", "sources", commit)
 	if _, err := os.Stat(source); err != nil {
 		const extract = `mkdir -p "$1.tmp" && git archive -o "$1.tar" "$2" && tar -xf "$1.tar" -C "$1.tmp" && rm "$1.tar" && mv "$1.tmp" "$1"`

@@ -21,7 +21,7 @@ var (
 
 func main() {
 	hoist := flag.String("hoist", "../bin/hoist", "the checkout's binary, which is also the server")
-	baseline := flag.String("baseline", "f3aa2d4e", "the commit to compare with")
+	baseline := flag.String("baseline", "", "the commit to compare with (default: the previous release)")
 	languages := flag.String("languages", "", "some of "+strings.Join(allLanguages, ",")+" (default: all)")
 	rows := flag.String("rows", "", "some of "+strings.Join(allRows, ",")+" (default: all)")
 	rounds := flag.Int("rounds", 3, "rounds of each write and start; many-flags has a third of them")

@@ -99,13 +99,13 @@ func servedRecords(t *testing.T, s *evaluator.Snapshot) (records []string) {
 	return records
 }
 
-// Each folder of testdata holds the on-disk data of one release, written by its make.sh with that release.
+// Each folder of testdata holds the on-disk data of one release, written by record.sh with that release.
 func TestStoredData_EveryReleaseOpensCompletely_Long(t *testing.T) {
-	scripts, err := filepath.Glob("testdata/*/make.sh")
+	files, err := filepath.Glob("testdata/*/edge.tgz")
 	require.NoError(t, err)
-	require.NotEmpty(t, scripts)
-	for _, script := range scripts {
-		t.Run(filepath.Base(filepath.Dir(script)), func(t *testing.T) { testOpeningReleasedData(t, filepath.Dir(script)) })
+	require.NotEmpty(t, files)
+	for _, file := range files {
+		t.Run(filepath.Base(filepath.Dir(file)), func(t *testing.T) { testOpeningReleasedData(t, filepath.Dir(file)) })
 	}
 }
 

@@ -17,7 +17,7 @@ import (
 // A server that opens the data of an older release keeps the old cluster version until the upgrade is finalized or the downgrade window
 // ends.
 func TestUpgrade_DowngradeWindowEnds(t *testing.T) {
-	releases, err := filepath.Glob("testdata/*/make.sh")
+	releases, err := filepath.Glob("testdata/*/edge.tgz")
 	require.NoError(t, err)
 	for _, script := range releases {
 		released := filepath.Dir(script)

@@ -13,7 +13,6 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
-	"regexp"
 	"slices"
 	"strings"
 	"testing"
@@ -27,45 +26,34 @@ const (
 )
 
 // versionConstants identify the release, so their values may change.
-var versionConstants = []string{"LawVersion", "StateVersion", "OldestStateVersion", "NewestForm", "NewestSchemaVersion"}
+var versionConstants = []string{"NewestSchemaVersion"}
 
 // goAPI maps a package and an exported name, separated by a space, to the features of that name: its kind and type, and for a named type
 // its fields and methods. A release may add features but not remove them.
 type goAPI map[string][]string
 
-// TestGoAPI_KeepsReleasedNames covers every importable package except the generated ones in transport/api, which `buf breaking` checks.
-// With -update it adds the API of the checkout in HOIST_SOURCE to the list.
+// publicPackages are the public packages of each module, except the generated ones in transport/api, which `buf breaking` checks.
+var publicPackages = map[string][]string{
+	".":                     {"evaluator", "transport/client", "transport/client/hoisttest"},
+	"transport/openfeature": {"transport/openfeature"},
+}
+
+// With -update, the test records the API of the checkout in HOIST_SOURCE.
 func TestGoAPI_KeepsReleasedNames(t *testing.T) {
-	released := readGoAPI(t)
 	current := loadGoAPI(t, cmp.Or(os.Getenv("HOIST_SOURCE"), filepath.Join("..", "..")))
 	if *update {
-		for name, features := range current {
-			for _, feature := range features {
-				if !slices.Contains(released[name], feature) {
-					released[name] = append(released[name], feature)
-				}
-			}
-		}
-		require.NoError(t, os.WriteFile(goAPIFile, released.format(), 0o644))
+		require.NoError(t, os.WriteFile(goAPIFile, current.format(), 0o644))
 		return
 	}
+	released := readGoAPI(t)
 	require.NotEmpty(t, released)
 	for _, name := range slices.Sorted(maps.Keys(released)) {
 		for _, feature := range released[name] {
-			if !slices.ContainsFunc(current[name], func(now string) bool { return sameFeature(now, feature) }) {
+			if !slices.Contains(current[name], feature) {
 				t.Errorf("%s: released as %q, which was removed or changed", name, feature)
 			}
 		}
 	}
-}
-
-// sameFeature reports whether a current feature equals a released one, which may call a renamed type by any of its names.
-func sameFeature(current, released string) bool {
-	if !strings.Contains(current, "«") {
-		return current == released
-	}
-	pattern := strings.NewReplacer("«", "(", "¦", "|", "»", ")").Replace(regexp.QuoteMeta(current))
-	return regexp.MustCompile("^" + pattern + "$").MatchString(released)
 }
 
 // format writes a heading for each package and a line for each name.
@@ -99,75 +87,39 @@ func readGoAPI(t *testing.T) goAPI {
 	return api
 }
 
-// compiledModule is the compiler's export data for the packages of one module and for their dependencies.
-type compiledModule struct {
-	types.Importer
-	files      *token.FileSet
-	importable []string // import paths
-}
-
-func compileModule(t *testing.T, dir string) compiledModule {
-	list := exec.Command("go", "list", "-export", "-deps", "-json=ImportPath,Name,Export,DepOnly", "./...")
+// compile returns an importer for packages of the module in dir, which reads the compiler's export data.
+func compile(t *testing.T, dir string, packages []string) types.Importer {
+	list := exec.Command("go", "list", "-export", "-deps", "-json=ImportPath,Export")
+	for _, path := range packages {
+		list.Args = append(list.Args, modulePrefix+path)
+	}
 	list.Dir, list.Stderr = dir, os.Stderr
 	out, err := list.Output()
 	require.NoError(t, err)
-	m, exportFiles := compiledModule{files: token.NewFileSet()}, map[string]string{}
+	exportFiles := map[string]string{}
 	for decoder := json.NewDecoder(bytes.NewReader(out)); decoder.More(); {
-		var p struct {
-			ImportPath, Name, Export string
-			DepOnly                  bool
-		}
+		var p struct{ ImportPath, Export string }
 		require.NoError(t, decoder.Decode(&p))
 		exportFiles[p.ImportPath] = p.Export
-		excluded := slices.ContainsFunc([]string{"/internal/", "/node_modules/", "/transport/api/"}, func(part string) bool {
-			return strings.Contains(p.ImportPath+"/", part)
-		})
-		if !p.DepOnly && p.Name != "main" && p.Export != "" && !excluded {
-			m.importable = append(m.importable, p.ImportPath)
-		}
 	}
-	m.Importer = importer.ForCompiler(m.files, "gc", func(path string) (io.ReadCloser, error) { return os.Open(exportFiles[path]) })
-	return m
+	return importer.ForCompiler(token.NewFileSet(), "gc", func(path string) (io.ReadCloser, error) { return os.Open(exportFiles[path]) })
 }
 
-// formerNames maps a renamed type, as "import/path.Name", to the other names that aliases give it. It stays empty with -update,
-// so that a release records today's names.
-var formerNames = map[string][]string{}
-
-// loadGoAPI compiles the modules of a checkout and reads the compiler's export data.
 func loadGoAPI(t *testing.T, checkout string) goAPI {
-	var exported []types.Object
-	for _, dir := range []string{".", "transport/openfeature"} {
-		compiled := compileModule(t, filepath.Join(checkout, dir))
-		for _, path := range compiled.importable {
-			pkg, err := compiled.Import(path)
+	api := goAPI{}
+	for dir, packages := range publicPackages {
+		compiled := compile(t, filepath.Join(checkout, dir), packages)
+		for _, path := range packages {
+			pkg, err := compiled.Import(modulePrefix + path)
 			require.NoError(t, err)
 			for _, name := range pkg.Scope().Names() {
 				if object := pkg.Scope().Lookup(name); object.Exported() {
-					exported = append(exported, object)
+					api[path+" "+name] = objectFeatures(object)
 				}
 			}
 		}
 	}
-	for _, object := range exported {
-		if target := aliasTarget(object); target != nil && target.Obj().Name() != object.Name() && !*update {
-			formerNames[target.String()] = append(formerNames[target.String()], object.Name())
-		}
-	}
-	api := goAPI{}
-	for _, object := range exported {
-		api[strings.TrimPrefix(object.Pkg().Path(), modulePrefix)+" "+object.Name()] = objectFeatures(object)
-	}
 	return api
-}
-
-// aliasTarget returns the named type for which object is an alias, or nil.
-func aliasTarget(object types.Object) *types.Named {
-	if name, ok := object.(*types.TypeName); !ok || !name.IsAlias() {
-		return nil
-	}
-	target, _ := types.Unalias(object.Type()).(*types.Named)
-	return target
 }
 
 func objectFeatures(object types.Object) []string {
@@ -184,11 +136,7 @@ func objectFeatures(object types.Object) []string {
 		if named, ok := object.Type().(*types.Named); ok {
 			return typeFeatures(named)
 		}
-		features := []string{"= " + formatType(object.Type())}
-		if target := aliasTarget(object); target != nil && !*update { // the alias may replace a released type
-			features = append(features, typeFeatures(target)...)
-		}
-		return features
+		return []string{"= " + formatType(object.Type())}
 	}
 	return []string{formatType(object.Type())}
 }
@@ -234,7 +182,6 @@ func typeFeatures(named *types.Named) (features []string) {
 }
 
 // formatType omits what a caller does not depend on: parameter names, aliases, unexported type names, and the package of hoist's own types.
-// It writes a renamed type as «Name¦FormerName».
 func formatType(t types.Type) string {
 	switch t := types.Unalias(t).(type) {
 	case *types.Signature:
@@ -257,8 +204,6 @@ func formatType(t types.Type) string {
 			name = "_"
 		case !strings.HasPrefix(pkg.Path(), modulePrefix):
 			name = pkg.Name() + "." + name
-		case formerNames[t.String()] != nil:
-			name = "«" + name + "¦" + strings.Join(formerNames[t.String()], "¦") + "»"
 		}
 		for argument := range t.TypeArgs().Types() {
 			name += "[" + formatType(argument) + "]"

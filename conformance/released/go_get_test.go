@@ -148,7 +148,7 @@ import (
 	require.Equal(t, before, c.moduleVersion(app, "k8s.io/client-go"))
 	require.Equal(t, before, c.moduleVersion(app, "k8s.io/apimachinery"))
 	c.run(app, "go", "list", "-deps", ".")
-	t.Run("compiles", func(t *testing.T) { // it takes minutes, so tools/compat.sh omits it unless it checks all releases
+	t.Run("compiles", func(t *testing.T) {
 		clone := *c
 		clone.T = t
 		clone.run(app, "go", "build", ".")

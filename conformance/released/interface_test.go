@@ -1,5 +1,5 @@
-// Package released checks backward compatibility with every release: Go APIs, commands, options, settings, routes, JSON fields and metrics.
-// docs/reference/compatibility.md defines what is stable.
+// Package released checks backward compatibility with the previous release: Go APIs, commands, options, settings, routes, JSON fields and
+// metrics. docs/reference/compatibility.md defines what is stable.
 package released
 
 import (
@@ -25,7 +25,7 @@ import (
 	"github.com/hoistflags/hoist/internal/system/freeport"
 )
 
-var update = flag.Bool("update", false, "add to interface.txt what this hoist offers; only for a release")
+var update = flag.Bool("update", false, "record what this hoist offers; only for a release")
 
 // hoistBinary is the hoist under test: HOIST_BINARY, or one built from this checkout.
 var hoistBinary = sync.OnceValues(func() (string, error) {
@@ -67,7 +67,7 @@ func isolatedEnv(t *testing.T) []string {
 		"HOME="+home, "XDG_CONFIG_HOME="+home)
 }
 
-// interface.txt lists everything that any release offered, one item per line. It is append-only.
+// interface.txt lists everything that the previous release offers, one item per line.
 func TestInterface_KeepsReleasedItems(t *testing.T) {
 	data, err := os.ReadFile("interface.txt")
 	require.NoError(t, err)
@@ -81,9 +81,6 @@ func TestInterface_KeepsReleasedItems(t *testing.T) {
 		return !slices.ContainsFunc(released, func(line string) bool { return strings.HasPrefix(line, "metric ") && !offered[line] })
 	})
 	if *update {
-		for _, line := range released {
-			offered[line] = true
-		}
 		var all []string
 		for line := range offered {
 			all = append(all, line)
@@ -95,7 +92,7 @@ func TestInterface_KeepsReleasedItems(t *testing.T) {
 	require.NotEmpty(t, released)
 	for _, line := range released {
 		if !offered[line] && !hiddenItemWorks(t, line) {
-			t.Errorf("gone since a release: %s", line)
+			t.Errorf("gone since the previous release: %s", line)
 		}
 	}
 }

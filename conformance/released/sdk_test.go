@@ -19,43 +19,36 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// releasesWithoutEvents have no EventService.
-var releasesWithoutEvents = []string{"17a7bf1", "5c27a67"}
-
 const sdkUserCount = 50
 
-// Each SDK of this checkout follows, sends events to and reports usage to every released server and edge.
-func TestSDKs_WorkWithEveryRelease(t *testing.T) {
+// Each SDK of this checkout follows, sends events to and reports usage to the server and the edge of the previous release.
+func TestSDKs_WorkWithPreviousRelease(t *testing.T) {
 	if os.Getenv("HOIST_PYTHON") == "" {
-		t.Skip("needs the Node and Python SDKs and builds every release; run it with: make sdk-releases")
+		t.Skip("needs the Node and Python SDKs and builds the previous release; run it with: make sdk-releases")
 	}
 	current, err := hoistBinary()
 	require.NoError(t, err)
-	records, err := filepath.Glob("*/api.binpb")
-	require.NoError(t, err)
-	require.NotEmpty(t, records)
-	for _, record := range records {
-		commit := filepath.Dir(record)
-		t.Run(commit, func(t *testing.T) {
+	previous := previousBinary(t)
+	for name, d := range map[string]deployment{
+		"server":                     {serverBinary: previous},
+		"edge of a current server":   {serverBinary: current, edgeBinary: previous},
+		"server with a current edge": {serverBinary: previous, edgeBinary: current},
+	} {
+		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			old, events := releasedBinary(t, commit), !slices.Contains(releasesWithoutEvents, commit)
-			for name, d := range map[string]deployment{
-				"server":                     {serverBinary: old, experiments: events},
-				"edge of a current server":   {serverBinary: current, edgeBinary: old, experiments: true},
-				"server with a current edge": {serverBinary: old, edgeBinary: current, experiments: events},
-			} {
-				t.Run(name, func(t *testing.T) {
-					d.startWithSDKManifest(t)
-					for _, sdk := range slices.Sorted(maps.Keys(sdkApps)) {
-						t.Run(sdk, func(t *testing.T) { d.testSDKApplication(t, sdk, events) })
-					}
-				})
+			d.startWithSDKManifest(t)
+			for _, sdk := range slices.Sorted(maps.Keys(sdkApps)) {
+				t.Run(sdk, func(t *testing.T) { d.testSDKApplication(t, sdk) })
 			}
 		})
 	}
 }
 
-func releasedBinary(t *testing.T, commit string) string {
+func previousBinary(t *testing.T) string {
+	records, err := filepath.Glob("*/api.binpb")
+	require.NoError(t, err)
+	require.Len(t, records, 1)
+	commit := filepath.Dir(records[0])
 	if exec.Command("git", "cat-file", "-e", commit+"^{commit}").Run() != nil {
 		t.Skipf("commit %s is not in the history of this checkout; fetch it with: git fetch --unshallow", commit)
 	}
@@ -69,7 +62,6 @@ func releasedBinary(t *testing.T, commit string) string {
 // deployment is a server and, optionally, an edge in front of it.
 type deployment struct {
 	serverBinary, edgeBinary string
-	experiments              bool // the server runs an experiment on the flag button
 
 	serverURL, sdkURL       string // URLs: the server's, and the one that SDKs use
 	adminToken, serverToken string
@@ -81,7 +73,7 @@ flags:
     type: string
     enabled: true
     variants: [{key: red, value: red}, {key: blue, value: blue}]
-    default: %s
+    default: {variant: red}
   - key: audience
     type: string
     enabled: true
@@ -97,10 +89,7 @@ func (d *deployment) startWithSDKManifest(t *testing.T) {
 	require.NoError(t, err)
 	d.sdkURL = d.serverURL
 
-	button, gates, members := "{split: {weights: [{variant: red, weight: 50000}, {variant: blue, weight: 50000}]}}", "", ""
-	if d.experiments {
-		button = "{variant: red}"
-	}
+	var gates, members string
 	for sdk := range sdkApps {
 		gates += fmt.Sprintf(
 			"  - {key: gate-%s, type: boolean, enabled: true, variants: [{key: open, value: true}, {key: shut, value: false}], off: shut, default: {variant: open}}\n",
@@ -111,13 +100,11 @@ func (d *deployment) startWithSDKManifest(t *testing.T) {
 		members += fmt.Sprintf("member-%d, ", i)
 	}
 	file := filepath.Join(t.TempDir(), "flags.yaml")
-	require.NoError(t, os.WriteFile(file, fmt.Appendf(nil, sdkManifest, button, gates, members), 0o600))
+	require.NoError(t, os.WriteFile(file, fmt.Appendf(nil, sdkManifest, gates, members), 0o600))
 	d.runCLI(t, "apply", "-f", file, "-e", "dev")
-	if d.experiments {
-		d.runCLI(t, "metric", "put", "sales", "--event", "purchase")
-		d.runCLI(t, "experiment", "create", "colour", "--flag", "button", "--split", "red,blue", "--metric", "sales")
-		d.runCLI(t, "experiment", "start", "colour")
-	}
+	d.runCLI(t, "metric", "put", "sales", "--event", "purchase")
+	d.runCLI(t, "experiment", "create", "colour", "--flag", "button", "--split", "red,blue", "--metric", "sales")
+	d.runCLI(t, "experiment", "start", "colour")
 	if d.edgeBinary == "" {
 		return
 	}
@@ -139,7 +126,7 @@ func (d *deployment) runCLI(t *testing.T, args ...string) string {
 	return strings.TrimSpace(string(out))
 }
 
-func (d *deployment) testSDKApplication(t *testing.T, sdk string, takesEvents bool) {
+func (d *deployment) testSDKApplication(t *testing.T, sdk string) {
 	call := sdkAppArgs{address: d.sdkURL, token: d.serverToken, gate: "gate-" + sdk}
 	for i := range sdkUserCount {
 		call.users = append(call.users, fmt.Sprintf("%s-üser-%d", sdk, i))
@@ -164,10 +151,8 @@ func (d *deployment) testSDKApplication(t *testing.T, sdk string, takesEvents bo
 	var values map[string][]string
 	require.NoError(t, lines.Decode(&values))
 	require.Equal(t, d.evaluateAllFlags(t, call.users), values, "from the snapshot")
-	if takesEvents {
-		require.Eventually(t, func() bool { return counted() >= countedBefore+2*sdkUserCount }, time.Minute, 20*time.Millisecond,
-			"an exposure and an outcome of each user are counted")
-	}
+	require.Eventually(t, func() bool { return counted() >= countedBefore+2*sdkUserCount }, time.Minute, 20*time.Millisecond,
+		"an exposure and an outcome of each user are counted")
 
 	d.runCLI(t, "segment", "add", "members", call.users[0])
 	d.runCLI(t, "flag", "kill", call.gate)
@@ -178,13 +163,8 @@ func (d *deployment) testSDKApplication(t *testing.T, sdk string, takesEvents bo
 
 	require.Eventually(t, func() bool { return reports() > reportsBefore }, time.Minute,
 		20*time.Millisecond, "usage is reported at the end")
-	if takesEvents {
-		require.Equal(t, countedBefore+2*sdkUserCount, counted())
-		require.Empty(t, warnings.String())
-	} else {
-		require.Regexp(t, `^[^\n]*(events of experiments|experiment events)[^\n]*unimplemented[^\n]*\n$`,
-			warnings.String(), "one warning, about the events")
-	}
+	require.Equal(t, countedBefore+2*sdkUserCount, counted())
+	require.Empty(t, warnings.String())
 }
 
 // evaluateAllFlags returns the server's own results. It requests all flags at once, which counts no exposures.

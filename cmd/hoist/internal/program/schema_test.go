@@ -84,8 +84,8 @@ func TestSchema_AcceptsEveryExample(t *testing.T) {
 			examples[strings.ReplaceAll(block[1]+block[2], "[…]", "[]")] = page
 		}
 	}
-	for _, pattern := range []string{"examples/*/*.yaml", "cmd/hoist/internal/cli/filecmd/starter/*.yaml", "internal/manifest/testdata/*.yaml",
-		"conformance/released/script/[cf]*.yaml", "conformance/released/script/plans/*.yaml"} {
+	patterns := []string{"examples/*/*.yaml", "cmd/hoist/internal/cli/filecmd/starter/*.yaml", "internal/manifest/testdata/*.yaml"}
+	for _, pattern := range patterns {
 		paths, err := filepath.Glob(repositoryRoot + pattern)
 		require.NoError(t, err)
 		require.NotEmpty(t, paths, pattern)

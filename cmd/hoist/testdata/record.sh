@@ -1,11 +1,11 @@
 #!/usr/bin/env bash
-# Makes the files beside this one with the release itself: what it keeps on disk, which every later release opens whole.
+# Records what a release keeps on disk, which every later release must open: record.sh COMMIT SOURCE. SOURCE is a checkout of the release,
+# and the files go into the folder COMMIT beside this script. "make release" runs it.
 #
-#	git worktree add /tmp/release 17a7bf1 && cmd/hoist/testdata/17a7bf1/make.sh /tmp/release
-#
-# They are never made anew, unless a new kind of file joins them.
+# The files of a release are never recorded again, unless a new kind of file joins them.
 set -eu
-release=$(cd "$1" && pwd) here=$(cd "$(dirname "$0")" && pwd) work=$(mktemp -d)
+release=$(cd "$2" && pwd) here=$(cd "$(dirname "$0")" && pwd)/$1 work=$(mktemp -d)
+mkdir -p "$here"
 trap 'kill $(jobs -p) 2>/dev/null || true; wait || true; rm -rf "$work" "$release/sample"' EXIT
 rm -f "$here"/*.tgz "$here"/*.backup "$here"/*.flags "$here"/*.jsonl
 cd "$release"

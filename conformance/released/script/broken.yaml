@@ -1,1 +1,0 @@
-flags: [{key: checkout, type: boolean, off: nowhere}]

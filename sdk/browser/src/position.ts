@@ -3,7 +3,7 @@ import type { Config } from "./options.js";
 
 /** The newest position that the page has served. It only moves forward, so that a lagging server cannot undo a kill. */
 export class Position {
-  /** Unknown before the first flags, and for the bootstrap value of an older server SDK. */
+  /** Unknown before the first flags, and for a bootstrap value without it. */
   #epoch?: string;
   /** The last change that the flags are known to include. */
   #revision = 0;

@@ -40,7 +40,6 @@ export class Tracker {
     const context = JSON.parse(producer) as EvaluationContext;
     const units = pickScalars(context, this.#units);
     if (encode(units) !== ids) return;
-    // Servers of earlier releases reject the field, so it is omitted unless it is configured.
     let attributes = this.#config.exposureAttributes && pickScalars(context, this.#config.exposureAttributes);
     if (this.#config.reportErrors) {
       attributes = { ...attributes, "hoist.errors": true };

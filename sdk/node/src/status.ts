@@ -14,7 +14,7 @@ const FIRST_PAUSE_MS = 200;
 /** Reports the served revision at the start of each stream and on request. It does not wait for usage reports, which may be slow. */
 export class StatusReporter {
   /** What the server accepts, as of its last progress mark; undefined before the first. */
-  accepts: { acceptsReports: boolean; acceptsContexts: boolean } | undefined;
+  accepts: { acceptsContexts: boolean } | undefined;
   /** Whether the application has created the middleware or called the wrapper. */
   countsRequests = false;
   /** Whether the application has flushed while no request was running, and has begun none since. */
@@ -35,7 +35,7 @@ export class StatusReporter {
   constructor(
     readonly client: ClientInfo,
     private readonly replica: Replica,
-    private readonly report: (status: ClientStatus, signal: AbortSignal) => Promise<{ accepted: boolean }>,
+    private readonly report: (status: ClientStatus, signal: AbortSignal) => Promise<unknown>,
   ) {}
 
   /** Prepares for a new stream. */
@@ -80,7 +80,7 @@ export class StatusReporter {
   }
 
   #schedule(): void {
-    if (!this.accepts?.acceptsReports || this.#closed) return;
+    if (!this.accepts || this.#closed) return;
     this.#reported = this.replica.copy.revision;
     this.#due = true;
     if (this.#backingOff) this.#abort();
@@ -124,7 +124,7 @@ export class StatusReporter {
       if (signal.aborted) return;
       this.#due = false;
       const done = await this.report(this.status(), signal).then(
-        ({ accepted }) => accepted,
+        () => true,
         (error: unknown) => error instanceof ServerError && error.code === "permission_denied",
       );
       if (signal.aborted) return;

@@ -130,7 +130,7 @@ export class Tracker {
 
   async #deliver(batch: Event[]): Promise<void> {
     const [exposures, outcomes] = [batch.filter((event) => "flag" in event), batch.filter((event) => "id" in event)];
-    // The response to an empty batch lists the declared attributes. Servers of earlier releases declare none, and never get the field.
+    // The response to an empty batch lists the declared attributes.
     if (exposures.some(hasAttributes)) keepDeclared(exposures, (await this.record({})).declaredAttributes);
     const response = await this.record({ exposures, outcomes, sentAt: timestampNow() });
     for (const { result, events, detail } of response.results) {

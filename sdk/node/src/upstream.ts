@@ -201,12 +201,12 @@ export class Upstream implements Source {
   /** Sends the periodic reports, and the final one when the client closes. */
   async #reportUsage(usage: Usage): Promise<void> {
     while (await pause(REPORT_EVERY_MS * (1 - Math.random() / 5), this.#closing.signal)) {
-      // Until the first progress mark, it is not known whether the server takes the counts.
+      // Until the first progress mark, it is not known what the server accepts.
       if (this.#status?.accepts) await usage.send(this.#follower.server, true);
     }
     // The current server may be restarting, and there is no later report.
     for (const server of this.#follower.failoverOrder) {
-      if ((await usage.send(server, true)) || !this.#status?.accepts?.acceptsReports) return;
+      if ((await usage.send(server, true)) || !this.#status?.accepts) return;
     }
   }
 }

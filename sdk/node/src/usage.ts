@@ -29,7 +29,7 @@ export class Usage {
 
   constructor(
     private readonly status: StatusReporter,
-    private readonly report: (server: Server, request: Request) => Promise<{ accepted: boolean }>,
+    private readonly report: (server: Server, request: Request) => Promise<unknown>,
     private readonly events: Events,
     private readonly sampleContexts: boolean,
   ) {
@@ -51,13 +51,13 @@ export class Usage {
   }
 
   async #send(server: Server, always: boolean): Promise<boolean> {
-    if (this.status.accepts?.acceptsReports) {
-      if (!(await this.#sendBatches(server))) return false;
+    if (this.status.accepts) {
+      await this.#sendBatches(server);
       this.#batches = this.#take();
-      if (always && this.#batches.length === 0) return (await this.#request(server)).accepted;
-      if (!(await this.#sendBatches(server))) return false;
+      if (always && this.#batches.length === 0) await this.#request(server);
+      await this.#sendBatches(server);
     } else {
-      this.#take(); // an earlier release takes only the keys
+      this.#take(); // before the first progress mark, only the keys are sent
     }
     while (this.#dueKeys.size > 0) await this.#request(server);
     return true;
@@ -75,30 +75,28 @@ export class Usage {
     return parts.map((part) => create(UsageBatchSchema, { id: { session, sequence: ++this.#sequence }, applications: [part] }));
   }
 
-  async #sendBatches(server: Server): Promise<boolean> {
+  async #sendBatches(server: Server): Promise<void> {
     for (let batch; (batch = this.#batches[0]); this.#batches.shift()) {
       batch.ageMs = BigInt(Math.round(performance.now() - this.#createdAt));
       if (!this.status.accepts?.acceptsContexts) for (const part of batch.applications) part.sampledContexts = [];
       try {
-        if (!(await this.#request(server, batch)).accepted) return false;
+        await this.#request(server, batch);
       } catch (error) {
         if (error instanceof ServerError && error.code === "invalid_argument") this.#batches.shift();
         else batch.retry ||= !connectionRefused(error);
         throw error;
       }
     }
-    return true;
   }
 
   /** Sends one request, with as many of the due keys as fit. */
-  async #request(server: Server, usage?: UsageBatch): Promise<{ accepted: boolean }> {
+  async #request(server: Server, usage?: UsageBatch): Promise<void> {
     const flags = [...this.#dueKeys].slice(0, KEYS_PER_REQUEST);
-    const status = this.status.accepts?.acceptsReports ? this.status.status() : undefined;
-    const response = await this.report(server, { flags, ...(status && { status }), ...(usage && { usage }) });
+    const status = this.status.accepts ? this.status.status() : undefined;
+    await this.report(server, { flags, ...(status && { status }), ...(usage && { usage }) });
     for (const key of flags) {
       this.#dueKeys.delete(key);
       this.#reportedAt.set(key, performance.now());
     }
-    return response;
   }
 }

@@ -7,7 +7,7 @@ import { ApplicationUsageSchema, type ReportUseRequest } from "../src/api/hoist/
 import { Counter } from "../src/counter.js";
 import { identify, VERSION } from "../src/identity.js";
 import { Client, type Options } from "../src/index.js";
-import { difference, goAway, progress, record, snapshot, startFake, type Frame } from "./fake.js";
+import { difference, goAway, record, snapshot, startFake, type Frame } from "./fake.js";
 import { flag, until, watch, type Scope } from "./helpers.js";
 
 const pro = flag("f", { attribute: "plan", operator: "in", values: ["pro"] });
@@ -95,23 +95,14 @@ test("status: a confirmation names only a revision that is served", async (t) =>
   assert.deepEqual(reported, ["1:5:", "2:5:", "3:7:new", "4:7:new"]);
 });
 
-test("usage: an earlier release receives only flag keys, and nothing is sent without reportUse", async (t) => {
-  for (const [reportUse, mark, want] of [
-    [true, progress(5n), [[["f"], undefined, undefined]]],
-    [false, accepting(5n, true), []],
-  ] as const) {
-    const { client, fake, stream, next } = await following(t, { reportUse, sampleContexts: true }, mark);
-    stream.send(confirm(5n), difference(5n, 6n, [record(flag("g"))]));
-    await next("CHANGED");
-    client.boolean("f", false, { targetingKey: "ann" });
-    client.boolean("typo", false);
-    await client.close();
-    assert.equal(stream.asked.client !== undefined, reportUse);
-    assert.deepEqual(
-      fake.reports.map(({ flags, status, usage }) => [flags, status, usage]),
-      want,
-    );
-  }
+test("usage: nothing is sent without reportUse", async (t) => {
+  const { client, fake, stream, next } = await following(t, { reportUse: false, sampleContexts: true }, accepting(5n, true));
+  stream.send(confirm(5n), difference(5n, 6n, [record(flag("g"))]));
+  await next("CHANGED");
+  client.boolean("f", false, { targetingKey: "ann" });
+  await client.close();
+  assert.equal(stream.asked.client, undefined);
+  assert.deepEqual(fake.reports, []);
 });
 
 test("usage: contexts are sent only to a server that keeps them", async (t) => {

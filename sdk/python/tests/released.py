@@ -1,4 +1,4 @@
-"""The application that conformance/released/sdk_test.go runs against released servers and edges: released.py ADDR TOKEN GATE USER..."""
+"""The application that conformance/released/sdk_test.go runs against the previous release: released.py ADDR TOKEN GATE USER..."""
 
 import json
 import sys

@@ -167,30 +167,6 @@ def test_stream_go_away_is_not_an_error(scripted: Scripted, connect: Connect) ->
     assert flags.status.connected
 
 
-def unknown_field(name: str) -> bytes:
-    error = {"code": "invalid_argument", "message": f'unmarshal message: proto: (line 1:52): unknown field "{name}"'}
-    return HEAD + envelope({"error": error}, flags=2)
-
-
-def test_follow_omits_fields_that_an_older_release_rejects(scripted: Scripted, connect: Connect, caplog: pytest.LogCaptureFixture) -> None:
-    flags = connect([f"{scripted.addr}/a", f"{scripted.addr}/b"])
-    first = scripted.accept().send(unknown_field("form"))
-    scripted.accept().send(unknown_field("memberEdits"))
-    stream = scripted.accept().send(HEAD, snapshot(1, record("f", 1)))
-    assert (stream.path, first.request.keys() - stream.request.keys()) == (first.path, {"form", "memberEdits"})
-    flags.wait_ready(PATIENCE)
-    assert (flags.integer("f", 0), caplog.messages) == (1, [])
-    stream.send(envelope({"goAway": {"retryWithinMs": "1"}}))
-    assert scripted.accept().request.keys() >= first.request.keys()
-
-
-def test_follow_reports_a_rejected_field_that_it_did_not_send(scripted: Scripted, connect: Connect) -> None:
-    heard = Heard(connect(scripted.addr))
-    scripted.accept().send(unknown_field("form"))
-    scripted.accept().send(unknown_field("form"))
-    assert 'unknown field "form"' in heard.next("ERROR").error
-
-
 def test_backoff_is_jittered_and_bounded() -> None:
     for failures, outage, limit in [(0, 0, 0.5), (3, 0, 4), (100_000, 59, 5), (100_000, 60, 30)]:
         pauses = [backoff(failures, outage) for _ in range(200)]

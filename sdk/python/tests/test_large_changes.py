@@ -80,7 +80,7 @@ def begin(scripted: Scripted, flags: Client, *records: object) -> Call:
     first = snapshot(1, record("switch", True), record("member", True, rules=IN_SEGMENT), segment("", 0), *records)
     stream = scripted.accept().send(HEAD, first, envelope({"progress": {"epoch": "e", "revision": "1", "acceptsReports": True}}))
     flags.wait_ready(PATIENCE)
-    until(lambda: flags._session and flags._session.accepts_reports)
+    until(lambda: flags._session and flags._session.has_mark)
     return stream
 
 

@@ -38,7 +38,7 @@ def test_events_are_bounded(
     assert "3 experiment events were dropped" in caplog.text
 
 
-@pytest.mark.parametrize(("report_use", "want"), [(True, [{"flags": ["f"]}]), (False, [])])
+@pytest.mark.parametrize(("report_use", "want"), [(True, ["f"]), (False, [])])
 def test_usage_is_reported_by_key(scripted: Scripted, connect: Connect, report_use: bool, want: object) -> None:
     flags = connect(scripted.addr, report_use=report_use)
     assert scripted.accept().send(HEAD, snapshot(1, record("f", True), record("unused", True))).request["reportsUse"] is report_use
@@ -46,7 +46,7 @@ def test_usage_is_reported_by_key(scripted: Scripted, connect: Connect, report_u
     for key in ("f", "f", "unknown"):
         flags.boolean(key, False, STAFF)
     flags.close()
-    assert scripted.reports == want
+    assert [key for report in scripted.reports for key in report.get("flags", [])] == want
 
 
 @pytest.mark.parametrize(

@@ -13,7 +13,7 @@ from types import MappingProxyType
 from typing import Any
 
 import pytest
-from support import HEAD, PATIENCE, Call, Connect, Scripted, difference, envelope, record, snapshot, until
+from support import HEAD, PATIENCE, Call, Connect, Scripted, difference, envelope, record, until
 
 from hoistflags import Client
 from hoistflags._counter import Counter
@@ -83,16 +83,14 @@ def test_status_names_only_a_served_revision(scripted: Scripted, connect: Connec
     assert [(r["status"]["revision"], r["status"]["unreadable"]) for r in scripted.reports] == [("1", []), ("1", []), ("3", ["new"])]
 
 
-@pytest.mark.parametrize("report_use", [True, False], ids=["earlier release", "turned off"])
-def test_status_is_not_sent(scripted: Scripted, connect: Connect, report_use: bool) -> None:
-    flags = connect(scripted.addr, report_use=report_use, sample_contexts=True)
-    start = snapshot(1, record("f", True)) if report_use else FIRST + accepting(1, contexts=True)
-    stream = scripted.accept().send(HEAD, start, confirm(2), difference(1, 2))
+def test_nothing_is_sent_without_report_use(scripted: Scripted, connect: Connect) -> None:
+    flags = connect(scripted.addr, report_use=False, sample_contexts=True)
+    stream = scripted.accept().send(HEAD, FIRST, accepting(1, contexts=True), confirm(2), difference(1, 2))
     until(lambda: flags.status.revision == 2)
     flags.boolean("f", False, {"targetingKey": "ann"})
     flags.close()
-    assert ("client" in stream.request) is report_use
-    assert scripted.reports == ([{"flags": ["f"]}] if report_use else [])
+    assert "client" not in stream.request
+    assert scripted.reports == []
 
 
 @pytest.mark.parametrize("accepted", [True, False])

@@ -3,7 +3,6 @@
 import base64
 import json
 import os
-import re
 import socket
 import ssl
 import struct
@@ -20,7 +19,6 @@ _ENVELOPE = struct.Struct(">BI")  # flags, length
 _END_OF_STREAM = 2
 _MAX_MESSAGE = 64 << 20  # servers keep frames below about 1 MiB
 _UNKNOWN_AUTHORITY = range(18, 22)  # OpenSSL verification codes for a self-signed certificate or an unknown issuer
-_UNKNOWN_FIELD = re.compile(r'unknown field "(\w+)"')  # how releases that decode stream requests strictly reject a newer field
 
 
 class ServerError(Exception):
@@ -100,39 +98,17 @@ def _disown(connection: socket.socket) -> None:
 
 
 class Stream:
-    """A server-streaming call.
-
-    Older releases reject a JSON request that has a field they do not know. The call is then repeated without that field, so they
-    receive what they would read from the same request in protobuf. Every stream starts with all fields: the server may have been upgraded.
-    """
+    """A server-streaming call."""
 
     _CONTENT_TYPE = "application/connect+json"
 
     def __init__(self, server: Server, procedure: str, request: Fields, timeout: float) -> None:
-        self._server, self._procedure, self._request, self._timeout = server, procedure, dict(request), timeout
-        self._interrupted = False
-        self._open()
-
-    def _open(self) -> None:
-        body = json.dumps(self._request).encode()
-        self._connection = self._server.post(self._procedure, self._CONTENT_TYPE, _ENVELOPE.pack(0, len(body)) + body, self._timeout)
+        body = json.dumps(request).encode()
+        self._connection = server.post(procedure, self._CONTENT_TYPE, _ENVELOPE.pack(0, len(body)) + body, timeout)
         self._socket: socket.socket = self._connection.sock
 
     def messages(self, silence: Callable[[], float]) -> Generator[Fields, None, None]:
         """Yield messages until the stream ends. After the response begins, `silence()` seconds without data raise TimeoutError."""
-        while not self._interrupted:  # an interrupt may have reached the previous connection
-            try:
-                yield from self._receive(silence)
-                return
-            except ServerError as error:
-                unknown = _UNKNOWN_FIELD.search(str(error))
-                if error.code != "invalid_argument" or not unknown or unknown[1] not in self._request:
-                    raise
-                del self._request[unknown[1]]
-            self.close()
-            self._open()
-
-    def _receive(self, silence: Callable[[], float]) -> Generator[Fields, None, None]:
         with self._connection.getresponse() as response:
             _check(response, self._CONTENT_TYPE)
             while True:
@@ -153,7 +129,6 @@ class Stream:
 
     def interrupt(self) -> None:
         """Wake the reading thread by shutting the connection down."""
-        self._interrupted = True
         # Use a duplicate of the raw socket, because the reader is using the TLS state. An error means that the stream has already ended.
         with suppress(OSError), socket.fromfd(self._socket.fileno(), self._socket.family, socket.SOCK_STREAM) as plain:
             plain.shutdown(socket.SHUT_RDWR)

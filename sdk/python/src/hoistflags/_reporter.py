@@ -138,7 +138,6 @@ class Reporter:
         try:
             server, deadline = self._follower.upstream(), time.monotonic() + timeout
             if any("attributes" in exposure for exposure in request["exposures"]):
-                # Servers and edges of earlier releases declare no attributes, and so never receive the field.
                 request["exposures"] = keep_declared(request["exposures"], server.call("EventService/Record", {}, timeout))
                 timeout = max(deadline - time.monotonic(), 0.001)
             answer = server.call("EventService/Record", {**request, "sentAt": _now()}, timeout)
@@ -156,8 +155,8 @@ class Reporter:
         return len(batch)
 
     def send_usage(self, timeout: float, always: bool) -> None:
-        """Report the pending usage. Until the first progress mark, it is not known whether the server takes the counts."""
-        if self._usage and self._usage.session.accepts_reports is not None:
+        """Report the pending usage. Until the first progress mark, it is not known what the server accepts."""
+        if self._usage and self._usage.session.has_mark:
             self._usage.send(self._follower.upstream(), timeout, always)
 
     def _send_last_usage(self) -> None:
@@ -170,11 +169,11 @@ class Reporter:
             session.record.set_session("")
         for server in self._follower.failover_order():
             if self._usage.send(server, deadline - time.monotonic(), always=True):
-                if session.record and session.accepts_reports is not None:
+                if session.record and session.has_mark:
                     session.record.set_session("")
                 session.report_ended_children(server, deadline - time.monotonic())
                 return
-            if not session.accepts_reports:
+            if not session.has_mark:
                 return
 
 

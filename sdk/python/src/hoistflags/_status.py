@@ -32,8 +32,8 @@ class Session:
         self.record, self.children = record, Children()  # only a forked child has a record
         if record:
             record.set_session(name)
-        # As of the last progress mark; None before the first. They are inherited, because a child may exit before its own first mark.
-        self.accepts_reports: bool | None = previous.accepts_reports if previous else None
+        # As of the last progress mark. They are inherited, because a child may exit before its own first mark.
+        self.has_mark: bool = previous.has_mark if previous else False
         self.accepts_contexts: bool = previous.accepts_contexts if previous else False
         self.closing = False  # every later status announces the exit
         self.crashed = False  # an exception ends the process, so it must not announce its exit
@@ -46,8 +46,7 @@ class Session:
     def negotiate(self, frame: Fields) -> None:
         """Record what the server accepts, if the frame is a progress mark."""
         if "progress" in frame:
-            mark = get(frame, "progress", dict)
-            self.accepts_reports, self.accepts_contexts = get(mark, "acceptsReports", bool), get(mark, "acceptsContexts", bool)
+            self.has_mark, self.accepts_contexts = True, get(get(frame, "progress", dict), "acceptsContexts", bool)
 
     def status(self) -> Fields:
         """Return the current ClientStatus. Its position is the newest one at which all unreadable definitions are known."""
@@ -75,7 +74,7 @@ class Session:
         """Send the closing status of each child that has ended without sending it. The next call retries after a failure."""
         deadline = time.monotonic() + timeout
         for child in self.children.find_ended():
-            if child.session and not child.has_requests and self.accepts_reports is not False:
+            if child.session and not child.has_requests:
                 if child.has_counts:
                     self._live.warn("child", _UNCLOSED_CHILD)
                 status = {"client": {**self.client, "session": child.session}, "sequence": _LAST_SEQUENCE, "closing": True}
@@ -105,7 +104,7 @@ class Confirmer:
             self._marked = due = True
         elif "confirm" in frame:
             self._wanted, due = max(self._wanted, whole(get(frame, "confirm", dict), "revision")), True
-        if due and self._session.accepts_reports:
+        if due and self._session.has_mark:
             self._reported = revision
             self._due.set()
             self._thread = self._thread or spawn("status", self._run)
@@ -138,7 +137,8 @@ class Confirmer:
     def _send(self) -> bool:
         """Send the status, and return False if a retry may help."""
         try:
-            return get(self._server.call("SyncService/ReportUse", {"status": self._session.status()}, _SEND_WAIT), "accepted", bool)
+            self._server.call("SyncService/ReportUse", {"status": self._session.status()}, _SEND_WAIT)
         except FAILURES as error:
             log.debug("cannot report the served revision: %s", describe(error))
             return isinstance(error, ServerError) and error.code == "permission_denied"
+        return True

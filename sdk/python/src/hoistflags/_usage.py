@@ -36,14 +36,14 @@ class Usage:
         if not self._sending.acquire(timeout=max(0, timeout)):
             return False
         try:
-            if self.session.accepts_reports:
+            if self.session.has_mark:
                 self._send_batches(server, deadline)
                 self._parts, self._created_at = deque(self._take()), time.monotonic()
                 if always and not self._parts:
                     self._request(server, deadline, None)
                 self._send_batches(server, deadline)
             else:
-                self._take()  # an earlier release takes only the keys
+                self._take()  # before the first progress mark, only the keys are sent
             while self._due_keys:
                 self._request(server, deadline, None)
         except FAILURES as error:
@@ -72,29 +72,25 @@ class Usage:
                 "applications": [{**self._parts[0], "application": self.session.client["application"]}],
             }
             try:
-                accepted = self._request(server, deadline, batch)
+                self._request(server, deadline, batch)
             except FAILURES as error:
                 if not (isinstance(error, ServerError) and error.code == "invalid_argument"):
                     self._retry |= not isinstance(error, ConnectionRefusedError | socket.gaierror)
                     raise
                 log.warning("the server rejected a usage report, and its counts are lost: %s", describe(error))
-                accepted = True
-            if not accepted:
-                raise ConnectionError("the report reached a server of an earlier release")
             self._parts.popleft()
             self._sequence, self._retry = self._sequence + 1, False
 
-    def _request(self, server: Server, deadline: float, batch: Fields | None) -> bool:
-        """Send one request with as many of the due keys as fit, and return whether the server accepted its status and batch."""
+    def _request(self, server: Server, deadline: float, batch: Fields | None) -> None:
+        """Send one request with as many of the due keys as fit."""
         if (timeout := deadline - time.monotonic()) <= 0 or self._process.forked:  # with gevent, this code continues in a child
             raise TimeoutError("the report was not sent in time")
         keys = sorted(itertools.islice(self._due_keys, _KEYS_PER_REQUEST))
         request: Fields = {"flags": keys}
-        if self.session.accepts_reports:
+        if self.session.has_mark:
             request["status"] = self.session.status()
         if batch:
             request["usage"] = batch
-        response = server.call("SyncService/ReportUse", request, timeout)
+        server.call("SyncService/ReportUse", request, timeout)
         self._due_keys.difference_update(keys)
         self._reported_at.update(dict.fromkeys(keys, time.monotonic()))
-        return get(response, "accepted", bool)

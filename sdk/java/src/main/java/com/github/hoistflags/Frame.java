@@ -25,8 +25,7 @@ interface Frame {
       List<MemberEdit> edits)
       implements Frame {}
 
-  record Progress(
-      String epoch, long revision, long ageMs, boolean acceptsReports, boolean acceptsContexts)
+  record Progress(String epoch, long revision, long ageMs, boolean acceptsContexts)
       implements Frame {}
 
   record GoAway(long retryWithinMs) implements Frame {}
@@ -71,7 +70,7 @@ interface Frame {
                       edit.text(1), edit.number(2), edit.texts(3), edit.texts(4), edit.number(5))));
     } else if (response.hasMessage(3)) {
       Wire.Message m = response.message(3);
-      return new Progress(m.text(1), m.number(2), m.number(3), m.bool(4), m.bool(5));
+      return new Progress(m.text(1), m.number(2), m.number(3), m.bool(5));
     } else if (response.hasMessage(4)) {
       return new GoAway(response.message(4).number(2));
     } else if (response.hasMessage(5)) {

@@ -43,15 +43,13 @@ final class RequestReporter {
     }
     counter.countOverdue(Clock.now());
     if (status.lastMark == null) {
-      return; // It is not known yet whether the server accepts counts.
+      return; // It is not known yet what the server accepts.
     }
     sending.lockInterruptibly();
     try {
       List<Wire.Writer> entries = new ArrayList<>();
       counter.take().forEach((label, counts) -> entries.addAll(encode(label, counts)));
-      for (int i = 0;
-          i < entries.size() && status.serverAcceptsReports();
-          i += ENTRIES_PER_REPORT) {
+      for (int i = 0; i < entries.size(); i += ENTRIES_PER_REPORT) {
         Wire.Writer report = new Wire.Writer();
         entries.stream()
             .skip(i)

@@ -63,10 +63,6 @@ final class StatusReporter {
             .number(3, copy.changedAt());
   }
 
-  boolean serverAcceptsReports() {
-    return lastMark != null && lastMark.acceptsReports();
-  }
-
   /** Prepares for a new stream. */
   synchronized void begin() {
     marked = false;
@@ -101,7 +97,7 @@ final class StatusReporter {
   }
 
   private synchronized void reportSoon() {
-    if (serverAcceptsReports() && !closing) {
+    if (lastMark != null && !closing) {
       reported = replica.copy.revision();
       due = true;
       notifyAll();
@@ -168,7 +164,8 @@ final class StatusReporter {
   /** Reports whether a retry is unnecessary. The usage reports warn about a rejection. */
   private boolean send() throws InterruptedException {
     try {
-      return server.get().call(Server.REPORT_USE, new Wire.Writer().message(4, encode())).bool(1);
+      server.get().call(Server.REPORT_USE, new Wire.Writer().message(4, encode()));
+      return true;
     } catch (IOException e) {
       return ServerError.permanentCode(e).equals("permission_denied");
     }

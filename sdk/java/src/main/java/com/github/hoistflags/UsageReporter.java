@@ -83,14 +83,16 @@ final class UsageReporter {
     sending.lockInterruptibly();
     try {
       if (status.lastMark == null) {
-        // It is not known yet whether the server accepts counts, so they stay in the counter.
+        // It is not known yet what the server accepts, so the counts stay in the counter.
         return false;
       }
-      if (!status.serverAcceptsReports()) {
-        take(); // An earlier release accepts only the keys.
-      } else if (!sendCounts(server, always)) {
-        return false;
+      sendBatches(server);
+      batches.addAll(take());
+      createdAt = Clock.now();
+      if (always && batches.isEmpty()) {
+        request(server, null);
       }
+      sendBatches(server);
       while (!dueKeys.isEmpty()) {
         request(server, null);
       }
@@ -105,16 +107,6 @@ final class UsageReporter {
     }
   }
 
-  private boolean sendCounts(Server server, boolean always)
-      throws IOException, InterruptedException {
-    if (!sendBatches(server)) {
-      return false;
-    }
-    batches.addAll(take());
-    createdAt = Clock.now();
-    return always && batches.isEmpty() ? request(server, null) : sendBatches(server);
-  }
-
   private List<Counter.Part> take() {
     List<Counter.Part> parts = counter.take();
     double now = Clock.now();
@@ -127,7 +119,7 @@ final class UsageReporter {
     return parts;
   }
 
-  private boolean sendBatches(Server server) throws IOException, InterruptedException {
+  private void sendBatches(Server server) throws IOException, InterruptedException {
     while (!batches.isEmpty()) {
       Wire.Writer batch =
           new Wire.Writer()
@@ -140,9 +132,7 @@ final class UsageReporter {
                       .peek()
                       .encode(status.identity.application(), status.lastMark.acceptsContexts()));
       try {
-        if (!request(server, batch)) {
-          return false;
-        }
+        request(server, batch);
       } catch (IOException | InterruptedException e) {
         retry |= !Server.refused(e);
         if (ServerError.permanentCode(e).equals("invalid_argument")) {
@@ -152,7 +142,6 @@ final class UsageReporter {
       }
       finishBatch();
     }
-    return true;
   }
 
   private void finishBatch() {
@@ -161,22 +150,15 @@ final class UsageReporter {
     retry = false;
   }
 
-  /**
-   * Sends one ReportUseRequest with as many due keys as fit, and returns whether it was accepted.
-   */
-  private boolean request(Server server, Wire.Writer batch)
-      throws IOException, InterruptedException {
+  /** Sends one ReportUseRequest with as many due keys as fit. */
+  private void request(Server server, Wire.Writer batch) throws IOException, InterruptedException {
     List<String> keys = dueKeys.stream().limit(KEYS_PER_REQUEST).toList();
-    Wire.Writer request =
-        new Wire.Writer()
-            .texts(2, keys)
-            .message(4, status.serverAcceptsReports() ? status.encode() : null)
-            .message(5, batch);
-    boolean accepted = server.call(Server.REPORT_USE, request).bool(1);
+    server.call(
+        Server.REPORT_USE,
+        new Wire.Writer().texts(2, keys).message(4, status.encode()).message(5, batch));
     for (String key : keys) {
       dueKeys.remove(key);
       reportedAt.put(key, Clock.now());
     }
-    return accepted;
   }
 }

@@ -49,7 +49,7 @@ class ReadAheadTest {
     Replica replica = new Replica(events, Options.builder().addr("127.0.0.1:1").build());
     Assembly assembly = replica.begin();
     replica.take(assembly, snapshot(5), Clock.now());
-    replica.take(assembly, new Frame.Progress("e", 5, 0, false, false), Clock.now());
+    replica.take(assembly, new Frame.Progress("e", 5, 0, false), Clock.now());
     List<Frame> all = new ArrayList<>(List.of(change(5, 6, flag("checkout", ON, 6))));
     all.addAll(List.of(behind));
     Iterator<Frame> remaining = all.iterator();

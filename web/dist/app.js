@@ -1,1 +1,1 @@
-import"./chunk-B4UYCKWL.js";
+import"./chunk-DQ7DKYHU.js";

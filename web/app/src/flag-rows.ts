@@ -14,7 +14,7 @@ export interface Row {
   changedAt: number;
 }
 
-/** lastChangeOf includes kills, schedules and rollout steps. A server of an earlier release reports only changes of the definition. */
+/** lastChangeOf includes kills, schedules and rollout steps. */
 export function lastChangeOf({ changedAt, changedBy, updatedAt, updatedBy, origin }: FlagStateJson) {
   return changedAt && changedAt !== updatedAt ? { at: changedAt, actor: changedBy } : { at: updatedAt, actor: updatedBy, origin };
 }
@@ -107,11 +107,11 @@ function kindOfEnabled({ serves = "", servesFrom }: FlagStateJson): Status["kind
   return servesFrom || /^Nobody($| \()/.test(serves) ? "off" : "on";
 }
 
-/** statusOf labels what the server reports. A server of an earlier release sends no phrase, so its status stands in. */
+/** statusOf labels what the server reports. */
 export function statusOf(state: FlagStateJson): Status {
-  const { status, killed, flag = {}, exposures = [] } = state;
+  const { status, flag = {}, exposures = [] } = state;
   const text = servesOf(state);
-  switch (status || (flag.archived ? "archived" : killed ? "killed" : flag.enabled || flag.kind === "config" ? "on" : "off")) {
+  switch (status) {
     case "archived":
       return { kind: "archived", text: "Archived" };
     case "killed": {

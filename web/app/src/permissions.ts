@@ -91,7 +91,7 @@ export type Verb = keyof typeof roles;
 export function missingRole(verb: Verb, env?: string): string | undefined {
   const rights = self.value;
   if (!rights?.actor) {
-    return undefined; // older servers do not report permissions, but still enforce them
+    return undefined; // the permissions are not known yet; the server still enforces them
   }
   const verbs = env === undefined ? rights.verbs : rights.environments?.find((e) => e.environment === env)?.verbs;
   if (verbs?.includes(verb)) {

@@ -201,7 +201,7 @@ async function loadChanges(before: EnvironmentJson[], now: EnvironmentJson[]): P
 export async function poll(): Promise<void> {
   try {
     const head = epoch ? undefined : fetchAuditHead(); // requested before the data, so that no change is missed in between
-    const rights = () => api.read("TokenService/Self", {}).catch(() => ({})); // older servers lack this procedure
+    const rights = () => api.read("TokenService/Self", {}).catch(() => ({})); // the server enforces them anyway
     const me = self.value ? undefined : rights();
     const answer = await api.read("EnvironmentService/List", {});
     const before = environments.value;

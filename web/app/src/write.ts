@@ -13,7 +13,7 @@ const policyOf = (env: string) => environments.value.find((e) => e.key === env)?
 
 export const isProtected = (env: string): boolean => Boolean(policyOf(env)?.protected);
 
-/** rolloutsNeedApproval treats a value of a later release like "approval". A server of an older release reports none. */
+/** rolloutsNeedApproval treats a value of a later release like "approval". */
 export const rolloutsNeedApproval = (policy: EnvironmentPolicyJson | undefined): boolean =>
   Boolean(policy?.rollouts) && policy?.rollouts !== "direct";
 

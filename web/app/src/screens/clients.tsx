@@ -33,7 +33,7 @@ const states: { name: "current" | "lagging" | "silent" | "unconfirmed"; label: s
     label: "Unconfirmed",
     icon: "minus",
     badge: "badge",
-    about: "Does not report revisions: OFREP, flagd, Unleash and earlier releases.",
+    about: "Does not report revisions: OFREP, flagd, Unleash and SDKs with reporting off.",
   },
   { name: "current", label: "Current", icon: "check", badge: "badge live", about: "Serves the last change." },
 ];

@@ -60,7 +60,6 @@ export function completeProtection(): void {
       if (chosen.value.length === 0) {
         throw new Error("Choose at least one setting.");
       }
-      // One write for each setting, so that a cluster that is too old for the second still gets the first.
       for (const { policy, envs } of chosen.value) {
         for (const environment of envs) {
           await write("EnvironmentService/SetPolicy", { environment, policy, fields: Object.keys(policy) });

@@ -80,16 +80,13 @@ function PolicyFields({ env, value, set }: { env: string; value: PolicyForm; set
           value={value.approvals}
           change={(approvals) => set({ approvals })}
         />
-        {/* A server of an older release does not have this setting. */}
-        {value.rollouts && (
-          <SelectField
-            id="policy-rollouts"
-            label={policyLabels.rollouts}
-            options={modes}
-            value={value.rollouts}
-            change={(rollouts) => set({ rollouts })}
-          />
-        )}
+        <SelectField
+          id="policy-rollouts"
+          label={policyLabels.rollouts}
+          options={modes}
+          value={value.rollouts}
+          change={(rollouts) => set({ rollouts })}
+        />
       </div>
       {policyGaps({
         protected: value.protected,

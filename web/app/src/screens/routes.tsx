@@ -46,7 +46,7 @@ function Route({ route }: { route: RouteJson }) {
 }
 
 export function Routes({ env, flag }: { env: string; flag: string }) {
-  // Poll, because proxy reports do not change a revision. Errors hide the section, because older servers have no routes.
+  // Poll, because proxy reports do not change a revision. Errors hide the section.
   const { known } = usePolled(async () => (await api.read("RouteService/List", { environment: env })).routes, env);
   const routes = known?.filter((r) => r.flag === flag) ?? [];
   return routes.length > 0 ? (

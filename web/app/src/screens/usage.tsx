@@ -43,7 +43,7 @@ function ApplicationRow({ user, bulk }: { user: FlagUserJson | BulkReaderJson; b
     : [
         ...Object.entries(variants).map(([v, n]) => `${variantLabel(v)} ${number(n)}`),
         through.length > 0 && `as a prerequisite of ${through.join(", ")}`,
-        uncounted && "also without counts, from an earlier SDK release",
+        uncounted && "also without counts",
       ];
   return (
     <tr>

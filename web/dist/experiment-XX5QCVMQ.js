@@ -1,1 +1,0 @@
-import{b as o,c as r}from"./chunk-6BHTW5DU.js";import"./chunk-HB3JDSVX.js";import"./chunk-IQIQFWNI.js";import"./chunk-KFCFJXCA.js";import"./chunk-IVA4WQAF.js";import"./chunk-EW6SMWUT.js";import"./chunk-JZ6BWUBQ.js";import"./chunk-UQVJ3SMB.js";import"./chunk-J5J5Y664.js";import"./chunk-B4UYCKWL.js";export{r as Experiment,o as State};

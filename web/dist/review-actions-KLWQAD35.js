@@ -1,1 +1,0 @@
-import{a as o,b as r}from"./chunk-YKFJMREA.js";import"./chunk-D5XT34BT.js";import"./chunk-EW6SMWUT.js";import"./chunk-DOUR6YP2.js";import"./chunk-BILJMVXF.js";import"./chunk-JZ6BWUBQ.js";import"./chunk-UQVJ3SMB.js";import"./chunk-J5J5Y664.js";import"./chunk-B4UYCKWL.js";export{r as ReviewActions,o as confirmCancel};

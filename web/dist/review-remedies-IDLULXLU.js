@@ -1,1 +1,0 @@
-import{a as o,b as r,c as m}from"./chunk-DOUR6YP2.js";import"./chunk-BILJMVXF.js";import"./chunk-JZ6BWUBQ.js";import"./chunk-UQVJ3SMB.js";import"./chunk-J5J5Y664.js";import"./chunk-B4UYCKWL.js";export{o as editActions,r as editAlternative,m as unblockActions};

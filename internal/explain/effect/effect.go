@@ -16,7 +16,6 @@ import (
 
 	"github.com/hoistflags/hoist/fsm"
 	"github.com/hoistflags/hoist/fsm/replay/itemnode"
-	"github.com/hoistflags/hoist/internal/format/phrase"
 )
 
 // The sentences for a write that changes no result, and for an existing and a new flag whose state at the write is lost.
@@ -232,7 +231,7 @@ func (f *Flag) fold() {
 // Line returns the flag's sentence after its key.
 func (f *Flag) Line() string { return flagSubject(f.Key) + f.Sentence }
 
-func flagSubject(key string) string { return phrase.FlagSubject + quote(key) + ": " }
+func flagSubject(key string) string { return "Flag " + quote(key) + ": " }
 
 // routeNote states how the effect on a flag concerns the routes that follow it.
 func routeNote(write *fsm.WriteEffect, key string, routes []string) string {

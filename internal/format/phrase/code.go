@@ -23,36 +23,29 @@ const (
 	CodeMemoryNeeded          = "memory-needed"
 )
 
-// WarningCode returns the code of a warning from a server that sends only strings, or "" unless the CLI acts on it.
-func WarningCode(text string) string {
-	return findCode(text, strings.HasPrefix, [][2]string{
-		{InUse, CodeInUse}, {PossiblyInUse, CodePossiblyInUse}, {UsageUnknown, CodeUsageUnknown}, {NotMeasured, CodeNotMeasured},
-	})
-}
-
 // ErrorCode returns the code that refines the kind of an error, or "". A server calls it because the state machine stores its errors as
-// text. The CLI calls it only for a server that sends no such code.
+// text.
 func ErrorCode(kind, text string) string {
 	switch kind {
 	case "NOT_FOUND":
-		return findCode(text, strings.Contains, [][2]string{
+		return findCode(text, [][2]string{
 			{UnknownEnvironment, CodeUnknownEnvironment}, {UnknownFlag, CodeUnknownFlag}, {TemplateLookup, CodeUnknownTemplate},
 			{CreateEnvironment, CodeUnknownEnvironment},
 		})
 	case "TOO_LARGE", "OVERLOADED":
-		return findCode(text, strings.Contains, [][2]string{{MemoryNeeded, CodeMemoryNeeded}})
+		return findCode(text, [][2]string{{MemoryNeeded, CodeMemoryNeeded}})
 	case "PERM_DENIED":
-		return findCode(text, strings.Contains, [][2]string{
+		return findCode(text, [][2]string{
 			{WorkloadLimit, CodeWorkloadLimit}, {AuthorLacksPermission, CodeAuthorLacksPermission},
 		})
 	}
 	return ""
 }
 
-// findCode returns the code of the first pair of a phrase and a code that matches a text.
-func findCode(text string, matches func(text, phrase string) bool, pairs [][2]string) string {
+// findCode returns the code of the first pair of a phrase and a code whose phrase is part of a text.
+func findCode(text string, pairs [][2]string) string {
 	for _, pair := range pairs {
-		if matches(text, pair[0]) {
+		if strings.Contains(text, pair[0]) {
 			return pair[1]
 		}
 	}

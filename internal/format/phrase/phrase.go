@@ -1,11 +1,8 @@
 // Package phrase holds the parts of messages that hoist itself recognizes, because only text crosses the API or is stored. Prefer an error
 // type, a code or a structured field wherever one exists.
-//
-// The CLI and the Terraform provider also talk to released servers. Before you reword a phrase that they read, make them accept both
-// wordings.
 package phrase
 
-// The prefixes of the warnings about a write. They are part of the API, and the CLI reads them if a server sends no codes.
+// The prefixes of the warnings about a write. They are part of the API.
 const (
 	InUse         = "in use: "
 	PossiblyInUse = "possibly in use: "
@@ -25,8 +22,6 @@ const (
 	MemoryNeeded = "MiB of memory"
 	// UpgradeComplete starts a server's upgrade status if it knows of no newer cluster version.
 	UpgradeComplete = "complete:"
-	// FlagSubject precedes the quoted key at the start of a flag's sentence, in the summary of an effect. Released CLIs read it.
-	FlagSubject = "Flag "
 )
 
 // Phrases of the state machine's errors. Package fsm must spell its messages as literals (see "Message text" in fsm/DESIGN.md), so tests
@@ -42,8 +37,6 @@ const (
 	AuthorLacksPermission = "its author no longer has the permission: "
 	// TemplateLookup is the operation of the error for a plan template that does not exist.
 	TemplateLookup = "template.get"
-	// ChangeRequestAdvice follows a colon or a semicolon, and starts the advice on opening a change request with the CLI or REST.
-	ChangeRequestAdvice = "send the same write"
 	// ValidateAgain follows a semicolon, and ends the error for a stale promotion.
 	ValidateAgain = "validate again"
 	// EditRequest ends the error for a request that conflicts with a later write.

@@ -207,10 +207,6 @@ func TestGuard_UnusableGuardWritesNothing(t *testing.T) {
 	assert.Equal(t, queries, source.queries.Load(), "a kill waits for no query")
 	mustRun(t, "env", "policy", "--guard", "1m", "--guard-template", "down")
 	mustRunWithStderr(t, "reverts this write if a metric fails", "flag", "enable", "beta") // the default is not tested first
-
-	old := httptest.NewServer(http.NotFoundHandler())
-	defer old.Close()
-	mustFail(t, failure.ExitFailed, "does not support guards", "flag", "enable", "beta", "--guard", "1m", "--addr", old.URL)
 }
 
 func TestGuard_StartsWithChangeRequestsAndPromotions(t *testing.T) {

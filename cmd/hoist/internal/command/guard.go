@@ -53,11 +53,6 @@ func (a *App) addGuardOptions(c *cobra.Command, w *Writing, sends fsm.Command) {
 		if w.guard.duration == "" && (f.Changed("guard") || f.Changed("guard-template")) {
 			return failure.Usage(cmd, "--guard needs a duration, such as 15m, or off")
 		}
-		if w.guard.duration != "" && w.guard.duration != model.GuardOff {
-			if err := a.requireGuards(cmd.Context()); err != nil {
-				return err
-			}
-		}
 		return inner(cmd, args)
 	}
 }
@@ -68,19 +63,6 @@ func (a *App) WaitLimit(cmd *cobra.Command) time.Duration {
 		return a.Timeout
 	}
 	return 0
-}
-
-// requireGuards rejects a server of an earlier release, which would ignore the guard and apply the write.
-func (a *App) requireGuards(ctx context.Context) error {
-	n, err := a.Connect()
-	if err != nil {
-		return err
-	}
-	// Any other error, including the expected NOT_FOUND, is left to the write.
-	if _, err := n.Guards.Get(ctx, &hoistv1.GetGuardRequest{}); connect.CodeOf(err) == connect.CodeUnimplemented {
-		return failure.New("upgrade the servers, or omit --guard", "the server does not support guards, so nothing was written")
-	}
-	return nil
 }
 
 // ReportGuard announces the guard that a write started, if any. With --wait it returns the guard's result as an error. Report calls it.
@@ -224,13 +206,10 @@ func (a *App) GuardResult(g *hoistv1.Guard) error {
 
 // GuardNextStep returns the command that resolves an ended guard with its purpose, or "" if none is needed.
 func (a *App) GuardNextStep(g *hoistv1.Guard) string {
-	switch {
-	case g.GetNextCommand() != "":
-		return failure.Step(g.GetNextCommand()+a.Target.Options, g.GetNextPurpose())
-	case g.GetOutcome() == "" && g.GetUnverified(): // a server of an earlier release
-		return failure.Step("hoist guard measure "+g.GetId()+" --wait"+a.Target.Options, "to measure the write again")
+	if g.GetNextCommand() == "" {
+		return ""
 	}
-	return ""
+	return failure.Step(g.GetNextCommand()+a.Target.Options, g.GetNextPurpose())
 }
 
 // GuardOutcome returns the outcome of a guard in words, or its status if the server sends no outcome.
@@ -241,8 +220,5 @@ func GuardOutcome(g *hoistv1.Guard) string {
 // ListFailingWrites returns the guards of an environment whose writes are failing and still live, and have not been changed since.
 func ListFailingWrites(ctx context.Context, n *remote.Node, environment string) ([]*hoistv1.Guard, error) {
 	list, err := n.Guards.List(ctx, &hoistv1.ListGuardsRequest{Environment: environment, Status: sentence.OutcomeFailingAndLive})
-	if code := connect.CodeOf(err); code == connect.CodeUnimplemented || code == connect.CodeInvalidArgument {
-		return nil, nil // a server of an earlier release does not know that outcome
-	}
 	return slices.DeleteFunc(list.GetGuards(), func(g *hoistv1.Guard) bool { return g.GetNextCommand() == "" }), err
 }

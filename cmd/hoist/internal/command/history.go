@@ -60,8 +60,7 @@ func (a *App) ParseHistoryPoint(cmd *cobra.Command, option, text string) (Histor
 // HistoryError adds the remedy to the error of a call for a point in the history.
 func HistoryError(err error, at HistoryPoint) error {
 	if LacksHistoryService(err) {
-		return failure.New("the address of a server of this release, with --addr",
-			"this address has no history: it is an edge, or runs an earlier release")
+		return failure.New("the address of a server, with --addr", "this address has no history, because it is an edge")
 	}
 	rejection := failure.From(err)
 	if connect.CodeOf(err) == connect.CodeNotFound {
@@ -75,5 +74,5 @@ func HistoryError(err error, at HistoryPoint) error {
 	return rejection
 }
 
-// LacksHistoryService reports whether the call reached an edge, or a server of an earlier release.
+// LacksHistoryService reports whether the call reached an edge.
 func LacksHistoryService(err error) bool { return connect.CodeOf(err) == connect.CodeUnimplemented }

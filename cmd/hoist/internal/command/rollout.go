@@ -8,8 +8,6 @@ import (
 	"errors"
 	"strings"
 
-	"connectrpc.com/connect"
-
 	"github.com/hoistflags/hoist/cmd/hoist/internal/failure"
 	"github.com/hoistflags/hoist/cmd/hoist/internal/output"
 	"github.com/hoistflags/hoist/cmd/hoist/internal/remote"
@@ -164,7 +162,7 @@ func RolloutResult(r *hoistv1.Rollout, status, options string, throughPause bool
 // describeStop returns who aborted a rollout, or why it was rolled back, in the words of its notification.
 func describeStop(r *hoistv1.Rollout) string {
 	text := "the rollout was " + strings.ReplaceAll(r.GetPhase(), "_", " ")
-	reason := cmp.Or(strings.TrimSuffix(r.GetSummary(), "."), r.GetCause()) // a server of an earlier release sends no summary
+	reason := strings.TrimSuffix(r.GetSummary(), ".")
 	if actor, ok := strings.CutPrefix(reason, "Aborted by "); ok {
 		return text + " by " + actor
 	}
@@ -187,7 +185,7 @@ func (a *App) WarnOfLaggingEdges(ctx context.Context, n *remote.Node, r *hoistv1
 // warnOfEdgesBehind names the edges that lack the revision at which a rollout or a guard has ended. replaced is what their users get.
 func (a *App) warnOfEdgesBehind(ctx context.Context, n *remote.Node, environment string, revision uint64, name, replaced string) {
 	list, err := n.Delivery.ListClients(ctx, &hoistv1.ListClientsRequest{Environment: environment})
-	if err != nil && connect.CodeOf(err) != connect.CodeUnimplemented { // a server of an earlier release tracks no clients
+	if err != nil {
 		a.Notef("warning: cannot check whether all edges have the result of %s: %s", name, failure.From(err).Message)
 	}
 	var edges []string

@@ -10,7 +10,6 @@ import (
 	"strings"
 	"time"
 
-	"connectrpc.com/connect"
 	"github.com/spf13/cobra"
 
 	"github.com/hoistflags/hoist/cmd/hoist/internal/failure"
@@ -126,14 +125,11 @@ func (a *App) ConfirmDelivery(ctx context.Context, n *remote.Node, r *hoistv1.Wa
 	try := fmt.Sprintf("%s --wait-for-revision %d%s", list, r.Revision, a.Target.Options)
 	if err != nil {
 		cause := failure.From(err)
-		reason := cause.Message
-		if connect.CodeOf(err) == connect.CodeUnimplemented {
-			reason, try = "the server runs an earlier release", "--wait, until all servers are upgraded"
-		} else if cause.Code != failure.ExitUnavailable && cause.Code != failure.ExitTimeout {
+		if cause.Code != failure.ExitUnavailable && cause.Code != failure.ExitTimeout {
 			// after a restore, the revision is another write
 			try = list + a.Target.Options
 		}
-		return nil, &failure.Error{Code: failure.ExitTimeout, Try: try, Message: prefix + " cannot confirm its delivery: " + reason}
+		return nil, &failure.Error{Code: failure.ExitTimeout, Try: try, Message: prefix + " cannot confirm its delivery: " + cause.Message}
 	}
 	if !got.GetConfirmed() {
 		lines := describeDelivery(got, r.Environment)

@@ -33,7 +33,7 @@ func PageAddress(ctx context.Context, n *remote.Node) (string, error) {
 	case http.StatusNotFound:
 		return "", &failure.Error{
 			Code:    failure.ExitFailed,
-			Message: addr + " has no web UI: it is an edge, or an older release",
+			Message: addr + " has no web UI: it is an edge",
 			Try:     "--addr with the address of a server",
 		}
 	}

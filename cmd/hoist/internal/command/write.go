@@ -9,7 +9,6 @@ import (
 	"fmt"
 	"io"
 	"slices"
-	"strings"
 	"time"
 
 	"connectrpc.com/connect"
@@ -173,10 +172,6 @@ func (w *Writing) options() *hoistv1.WriteOptions {
 	return o
 }
 
-// unknownNamedPaths is part of the error of a released server that does not know WriteOptions.named_paths. That error has no code of its
-// own.
-const unknownNamedPaths = "/write/17: unknown field"
-
 // writeResponse is the response to any write: a message with a receipt.
 type writeResponse interface {
 	proto.Message
@@ -201,10 +196,6 @@ func Send[T writeResponse](
 	defer cancel()
 	retrying := remote.WithRetries(ctx, remote.Retries{OnWait: a.noteRetries})
 	done, err := call(retrying, options)
-	if len(options.GetNamedPaths()) > 0 && err != nil && strings.Contains(err.Error(), unknownNamedPaths) {
-		options.NamedPaths = nil // an older server merges no requests, so it has no use for them
-		done, err = call(retrying, options)
-	}
 	if err != nil {
 		return done, suggestEmergencyChange(ctx, w, call, err)
 	}
@@ -397,7 +388,7 @@ func (a *App) awaitAllMembers(ctx context.Context, n *remote.Node, receipt *hois
 }
 
 // awaitMember waits until a member has applied a write. It polls the addressed server, which reports every member's revision, because a
-// member's API on loopback is unreachable from here. Older releases do not report revisions, and then the member is queried directly.
+// member's API on loopback is unreachable from here. A member whose revision is not reported yet is queried directly.
 func (a *App) awaitMember(ctx context.Context, n *remote.Node, m *hoistv1.Member, receipt *hoistv1.Receipt) error {
 	for {
 		switch {

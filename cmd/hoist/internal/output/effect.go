@@ -14,9 +14,8 @@ import (
 )
 
 // ArrangeEffect lays out an effect, with its times in the local zone. It names a single flag unless the write changed that flag itself.
-// An older server sends no rows, so its summary takes their place.
 func ArrangeEffect(e *hoistv1.Effect, format effect.Format) effect.Layout {
-	if len(e.GetRows()) == 0 && e.GetSummary() != "" {
+	if len(e.GetRows()) == 0 && e.GetSummary() != "" { // as in "No user is affected."
 		return effect.Layout{Lines: strings.Split(e.GetSummary(), "\n")}
 	}
 	timeOf := func(t *timestamppb.Timestamp) time.Time {

@@ -6,7 +6,6 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/hoistflags/hoist/internal/format/phrase"
 	hoistv1 "github.com/hoistflags/hoist/transport/api/hoist/v1"
 )
 
@@ -37,11 +36,10 @@ type warned interface {
 func Warnings(m warned, targetOptions string) (warnings []ServerWarning) {
 	details := m.GetWarningDetails()
 	for i, text := range m.GetWarnings() {
-		if i >= len(details) { // a server of an earlier release sends no details
-			warnings = append(warnings, ServerWarning{Text: text, Code: phrase.WarningCode(text)})
-			continue
+		var p *hoistv1.Problem
+		if i < len(details) {
+			p = details[i]
 		}
-		p := details[i]
 		if p.GetInformational() {
 			continue
 		}

@@ -99,7 +99,7 @@ func exchangeRoutes(ctx context.Context, f transport.Followed, reports []fsm.Rou
 	}
 	got, err := server.Routes.Report(ctx, request)
 	if connect.CodeOf(err) == connect.CodeUnimplemented {
-		return nil, errors.New("the upstream is another edge or an older server; proxies require --upstream to be a server")
+		return nil, errors.New("the upstream is another edge; proxies require --upstream to be a server")
 	}
 	if err != nil {
 		return nil, err

@@ -1,28 +1,20 @@
 package provider
 
 import (
+	"cmp"
 	"context"
 	"crypto/sha256"
 	"fmt"
-	"regexp"
 	"strings"
 
 	"github.com/hoistflags/hoist/fsm/model"
-	"github.com/hoistflags/hoist/internal/format/phrase"
 	hoistv1 "github.com/hoistflags/hoist/transport/api/hoist/v1"
 	"github.com/hoistflags/hoist/transport/client"
 )
 
-// otherClientsAdvice matches the advice for the CLI and REST in the message of a server of an earlier release, which sends no summary.
-var otherClientsAdvice = regexp.MustCompile(`[:;] ` + regexp.QuoteMeta(phrase.ChangeRequestAdvice) + `.*`)
-
 // approvalText returns why the server requires approval for a write, and the ways to make the write.
 func (r *objectResource) approvalText(ctx context.Context, w *write, cause error) string {
-	reason := client.Info(cause).GetSummary()
-	if reason == "" {
-		reason, _, _ = strings.Cut(otherClientsAdvice.ReplaceAllString(errorText(cause), ""), "\n")
-	}
-	text := reason + ".\n\n"
+	text := cmp.Or(client.Info(cause).GetSummary(), errorText(cause)) + ".\n\n"
 	if r.api.changeTitle != "" {
 		return text + "The apply opens a change request, and fails until it is applied."
 	}

@@ -1,7 +1,6 @@
 package accesscmd
 
 import (
-	"cmp"
 	"strings"
 
 	"github.com/hoistflags/hoist/cmd/hoist/internal/command"
@@ -35,9 +34,5 @@ func summarizeAuditEvent(event *hoistv1.AuditRow) string {
 	if origin := output.EventOrigin(event); origin != "" {
 		text += "; by " + origin
 	}
-	reason := event.GetEvidence().GetReason()
-	if event.GetEvidence() == nil { // from an older server
-		reason = cmp.Or(event.GetReason(), event.GetOrigin().GetReason())
-	}
-	return text + output.Parenthesized(reason)
+	return text + output.Parenthesized(event.GetEvidence().GetReason())
 }

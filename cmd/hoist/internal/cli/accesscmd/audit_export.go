@@ -8,12 +8,10 @@ import (
 	"fmt"
 	"io"
 
-	"connectrpc.com/connect"
 	"github.com/spf13/cobra"
 	"google.golang.org/protobuf/encoding/protojson"
 
 	"github.com/hoistflags/hoist/cmd/hoist/internal/command"
-	"github.com/hoistflags/hoist/cmd/hoist/internal/failure"
 	"github.com/hoistflags/hoist/cmd/hoist/internal/output"
 	"github.com/hoistflags/hoist/cmd/hoist/internal/remote"
 	"github.com/hoistflags/hoist/fsm/model"
@@ -64,9 +62,6 @@ func auditExportCommand(a *command.App) *cobra.Command {
 func exportCSV(ctx context.Context, a *command.App, n *remote.Node, request *hoistv1.ExportAuditRequest) error {
 	for events := 0; ; {
 		part, err := n.Audit.Export(ctx, request)
-		if connect.CodeOf(err) == connect.CodeUnimplemented {
-			return failure.New("upgrade the server, or export JSON Lines without -o csv", "this server cannot export CSV")
-		}
 		if err != nil {
 			return err
 		}

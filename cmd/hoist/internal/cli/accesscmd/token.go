@@ -204,11 +204,6 @@ func tokenCreateCommand(a *command.App) *cobra.Command {
 			if err != nil {
 				return err
 			}
-			// Servers of the first release ignore unknown fields.
-			if t := created.GetToken(); t != nil && len(request.Scope) > 0 && len(t.GetScope()) == 0 {
-				return failure.New("hoist token revoke "+t.GetId()+", then upgrade the servers",
-					"the server does not support --scope and created the unrestricted token %s; its secret is not shown", t.GetId())
-			}
 			return showSecret(a, created)
 		},
 	}

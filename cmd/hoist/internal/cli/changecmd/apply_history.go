@@ -136,11 +136,6 @@ func (h *historyApply) read(ctx context.Context, c flagfiles.Commit) (*flagfiles
 }
 
 func (h *historyApply) apply(ctx context.Context, c flagfiles.Commit, l *flagfiles.Loaded) error {
-	if l.Content.StatesTemplates {
-		if err := remote.RequireTemplates(ctx, h.node); err != nil {
-			return err
-		}
-	}
 	h.write.Comment, h.write.Conditional = commitReason(c), false // the previous commit's condition is outdated
 	if err := h.files.InheritFrom(ctx, h.node, l.Content, h.write); err != nil {
 		return err
@@ -150,7 +145,7 @@ func (h *historyApply) apply(ctx context.Context, c flagfiles.Commit, l *flagfil
 		ctx, call := connect.NewClientContext(ctx)
 		call.RequestHeader().Set("X-Correlation-Id", h.correlation())
 		request.Environment, request.Write = h.node.Environment, o
-		return flagfiles.Apply(ctx, h.node, request)
+		return h.node.Manifest.Apply(ctx, request)
 	})
 	if client.Info(err).GetCode() == "ENV_PROTECTED" { // the usual hint, --change, works only for a single write
 		rejection := failure.From(err)

@@ -96,13 +96,6 @@ target's segments as they are, and only creates missing ones.`,
 		}
 		w.Quiet = false
 		id := response.GetPromotion().GetId()
-		if r.KeepSegments && id != "" && !response.GetPromotion().GetKeepSegments() {
-			return &failure.Error{
-				Code:    failure.ExitFailed,
-				Message: "the server is too old for --keep-segments, so promotion " + id + " would replace segments; it was not executed",
-				Try:     "hoist promotion cancel " + id + a.Target.Options + ", then upgrade the server",
-			}
-		}
 		// A promotion that is invalid or needs approvals is reported below, where showValidation or reportPendingApproval returns an error.
 		if execute && response.GetPromotion().GetStatus() == "VALIDATED" && response.GetPromotion().GetRequiredApprovals() == 0 {
 			showItemsInTable(a, response.GetPromotion().GetItems())

@@ -10,7 +10,6 @@ import (
 	"strings"
 	"time"
 
-	"connectrpc.com/connect"
 	"github.com/spf13/cobra"
 
 	"github.com/hoistflags/hoist/cluster"
@@ -34,8 +33,8 @@ func Clients(a *command.App) *cobra.Command {
 		Long: `List the clients that any server or edge has heard from. SDKs and edges get one second to confirm the environment's last change.
 
 A client is current if it serves that change, lagging if it does not or cannot read a flag, and silent if it has not reported for 60 s without
-exiting cleanly. Clients that do not report revisions are unconfirmed: earlier releases, and clients of OFREP, flagd and Unleash. Browsers and
-clients that never connected cannot be listed.
+exiting cleanly. Clients that do not report revisions are unconfirmed: SDKs with reporting off, and clients of OFREP, flagd and Unleash.
+Browsers and clients that never connected cannot be listed.
 
 An edge that disappears without exiting cleanly is presumed to be serving. It lags until it reconnects or restarts, its token is revoked, or
 30 minutes have passed.`,
@@ -132,9 +131,6 @@ const maxDoctorClients = 5
 // list, which usually apply to all environments.
 func (d *diagnosis) checkClients(ctx context.Context, n *remote.Node, environment string) (gaps []string) {
 	response, err := n.Delivery.ListClients(ctx, &hoistv1.ListClientsRequest{Environment: environment, Limit: maxDoctorClients})
-	if connect.CodeOf(err) == connect.CodeUnimplemented {
-		return nil // an earlier release, to which no client reports
-	}
 	if err != nil {
 		d.add(cluster.SeverityWarning, "hoist clients -e "+environment,
 			"the clients of %s were not checked: %s", environment, failure.From(err).Message)

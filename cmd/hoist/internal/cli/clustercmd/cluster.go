@@ -77,7 +77,7 @@ func clusterStatusCommand(a *command.App) *cobra.Command {
 				s.GetQuorum(), countVoters(s.GetMembers()), s.GetMargin(), s.GetDomainHash())
 		}
 		isComplete := strings.HasPrefix(describeUpgrade(s), phrase.UpgradeComplete)
-		if s.GetUpgrade() != "" && !(isComplete && a.ShowsPages()) { // older servers do not report it
+		if !isComplete || !a.ShowsPages() {
 			a.Print("upgrade    %s\n", describeUpgrade(s))
 		}
 		if s.GetWaiting() != "" {

@@ -8,11 +8,8 @@ import (
 	hoistv1 "github.com/hoistflags/hoist/transport/api/hoist/v1"
 )
 
-// checkStateSize reports the size of the state beside its quota. s is nil if the server is too old to report it.
+// checkStateSize reports the size of the state beside its quota.
 func (d *diagnosis) checkStateSize(s *hoistv1.StateSize) {
-	if s == nil {
-		return
-	}
 	size := "the state has " + quota.FormatSize(s.GetBytes())
 	if s.GetQuota() == 0 {
 		d.add(cluster.SeverityOK, "", "%s, and no quota", size)

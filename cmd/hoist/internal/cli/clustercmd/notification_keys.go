@@ -6,7 +6,6 @@ import (
 	"slices"
 	"strings"
 
-	"connectrpc.com/connect"
 	"github.com/spf13/cobra"
 
 	"github.com/hoistflags/hoist/cluster"
@@ -69,10 +68,8 @@ func reportReencryption(a *command.App, response *hoistv1.ReencryptNotificationT
 func (d *diagnosis) checkNotifications(ctx context.Context, n *remote.Node, production serverStatuses) {
 	health, err := n.Notifications.Health(ctx, &hoistv1.NotificationHealthRequest{})
 	if err != nil {
-		if connect.CodeOf(err) != connect.CodeUnimplemented { // earlier releases have no targets
-			d.add(cluster.SeverityWarning, "hoist notification list",
-				"the notification targets were not checked: %s", failure.From(err).Message)
-		}
+		d.add(cluster.SeverityWarning, "hoist notification list",
+			"the notification targets were not checked: %s", failure.From(err).Message)
 		return
 	}
 	d.checkReceivers(production, health)

@@ -9,7 +9,6 @@ import (
 	"strings"
 
 	"github.com/spf13/cobra"
-	"google.golang.org/protobuf/proto"
 
 	"github.com/hoistflags/hoist/cmd/hoist/internal/command"
 	"github.com/hoistflags/hoist/cmd/hoist/internal/failure"
@@ -79,8 +78,8 @@ A list such as --approvers replaces the stored list. To detect a concurrent save
 			return showPolicy(cmd.Context(), a, n)
 		}
 		if ifPolicy != "" {
-			r.Expected, err = readExpectedPolicy(cmd, n, ifPolicy)
-			if err != nil {
+			r.Expected = &hoistv1.EnvironmentPolicy{}
+			if err := input.ReadDefinition(cmd, ifPolicy, r.Expected); err != nil {
 				return err
 			}
 		}
@@ -138,27 +137,6 @@ A list such as --approvers replaces the stored list. To detect a concurrent save
 		"write only if the policy still equals this file, the output of hoist env policy -o json; - for standard input")
 	c, w = a.Changing(c, fsm.SetPolicy{})
 	return c
-}
-
-// readExpectedPolicy reads the file of --if-policy and compares it with the current policy. The server compares it again atomically, but
-// servers of earlier releases ignore SetPolicyRequest.expected.
-func readExpectedPolicy(cmd *cobra.Command, n *remote.Node, path string) (*hoistv1.EnvironmentPolicy, error) {
-	expected := &hoistv1.EnvironmentPolicy{}
-	if err := input.ReadDefinition(cmd, path, expected); err != nil {
-		return nil, err
-	}
-	e, err := findEnvironment(cmd.Context(), n, nil)
-	if err != nil {
-		return nil, err
-	}
-	if !proto.Equal(expected, e.GetPolicy()) {
-		return nil, &failure.Error{
-			Code:    failure.ExitConflict,
-			Message: "the policy of " + n.Environment + " was changed meanwhile: it differs from " + path,
-			Try:     "read it again with hoist env policy -e " + n.Environment + " -o json, and repeat the change",
-		}
-	}
-	return expected, nil
 }
 
 // findEnvironment returns the environment that n addresses.

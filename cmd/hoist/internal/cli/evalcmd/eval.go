@@ -73,7 +73,7 @@ by then, and reports which pending change decides and what it assumed.`,
 				return err
 			}
 			revision, err := strconv.ParseUint(e.at, 0, 64)
-			current := err == nil && revision == 0 // as in released builds, revision 0 selects the current state
+			current := err == nil && revision == 0 // revision 0 selects the current state
 			e.historical = cmd.Flags().Changed("at") && !current
 			if err := e.checkCombination(cmd, args); err != nil {
 				return err

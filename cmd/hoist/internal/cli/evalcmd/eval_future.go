@@ -47,10 +47,6 @@ func evaluateFuture(
 	if err != nil {
 		return err
 	}
-	if response.GetForecast() == nil {
-		return failure.New("the address of a server of this release, with --addr",
-			"this address cannot evaluate a future time, because it runs an earlier release")
-	}
 	showForecast(a, response.GetForecast(), at)
 	return showExplanation(a, response, nil, evalContext, explain)
 }

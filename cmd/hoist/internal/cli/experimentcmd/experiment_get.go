@@ -213,9 +213,6 @@ func splitCheckText(x *hoistv1.Experiment) string {
 
 // shipReadinessLines reports for each treatment whether it is safe to ship, and the reasons if it is not.
 func shipReadinessLines(x *hoistv1.Experiment) (lines []string) {
-	if x.GetResults().SafeToShip == nil { // older servers do not report it
-		return nil
-	}
 	for _, arm := range x.GetArms()[1:] {
 		if reasons := blockerTexts(x, arm.GetVariant()); len(reasons) > 0 {
 			lines = append(lines, arm.GetVariant()+" is not safe to ship: "+strings.Join(reasons, "; "))
@@ -273,7 +270,7 @@ func differenceCells(m *hoistv1.Metric, d *hoistv1.ExperimentDifference) []strin
 		return make([]string, 6)
 	}
 	confidence := ""
-	if d.GetConfidence() > 0 { // older servers do not report it
+	if d.GetConfidence() > 0 { // stored results may lack it
 		confidence = formatNumber(100*d.GetConfidence(), 4) + " %"
 	}
 	eValue := formatNumber(d.GetEValue(), 3)

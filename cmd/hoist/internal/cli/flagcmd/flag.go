@@ -141,7 +141,7 @@ func flagsView(list *hoistv1.ListFlagsResponse) output.View {
 	for _, s := range list.GetFlags() {
 		f := s.GetFlag()
 		v.Names = append(v.Names, f.GetKey())
-		v.Rows = append(v.Rows, []string{f.GetKey(), typeText(f), stateText(s), servesText(s), output.Revision(s.GetRevision()),
+		v.Rows = append(v.Rows, []string{f.GetKey(), typeText(f), s.GetStatus(), servesText(s), output.Revision(s.GetRevision()),
 			f.GetOwner(), strings.Join(f.GetTags(), ","), output.Time(s.GetUpdatedAt()), overridesText(s)})
 	}
 	return v
@@ -167,25 +167,10 @@ func typeText(f *hoistv1.Flag) string {
 	return f.GetType()
 }
 
-// stateText returns a flag's state as one word. A server of an earlier release sends no status, so its definition stands in.
-func stateText(s *hoistv1.FlagState) string {
-	switch f := s.GetFlag(); {
-	case s.GetStatus() != "":
-		return s.GetStatus()
-	case f.GetArchived():
-		return statusArchived
-	case s.GetKilled():
-		return statusKilled
-	case f.GetEnabled() || f.GetKind() == "config":
-		return statusOn
-	}
-	return statusOff
-}
-
 // servesText returns the server's phrase for what a flag serves, with the day of a launch in the local time zone. For a killed flag
 // it names the variant instead, because the server's phrase only repeats the state.
 func servesText(s *hoistv1.FlagState) string {
-	if stateText(s) == statusKilled {
+	if s.GetStatus() == statusKilled {
 		variant := s.GetFlag().GetOff()
 		if defersEdit(s) {
 			variant = killOf(s).GetServedVariant()
@@ -198,7 +183,7 @@ func servesText(s *hoistv1.FlagState) string {
 	if s.GetServesFrom() != nil {
 		return serving.LaunchPhrase(s.GetServesFrom().AsTime().Local(), time.Now())
 	}
-	return cmp.Or(s.GetServes(), "-") // a server of an earlier release sends none
+	return s.GetServes()
 }
 
 // warnOfFailingWrites prints a warning for each write of a flag that is failing and still live.

@@ -44,7 +44,7 @@ func describeOtherEnvironments(ctx context.Context, n *remote.Node, key string) 
 			continue
 		}
 		line := name + ": " + servesText(states[i])
-		if stateText(states[i]) == statusKilled {
+		if states[i].GetStatus() == statusKilled {
 			line += " (killed)"
 		}
 		lines = append(lines, line)

@@ -36,7 +36,7 @@ func showFlagPage(ctx context.Context, a *command.App, n *remote.Node, response 
 	elsewhere := describeOtherEnvironments(ctx, n, f.GetKey())
 	suspended := schedulesInState(ctx, n, model.ScheduleSuspended, f.GetKey())
 	a.ShowPage(func(p *output.Page) {
-		status := stateText(s)
+		status := s.GetStatus()
 		p.Title(f.GetKey()+" in "+n.Environment, output.StatusStyle(status).Of(status), output.Plain.Of(typeText(f)),
 			ownerFact(f.GetOwner()))
 		schedules := addOverrides(p, s, now)
@@ -123,7 +123,7 @@ func addUpcoming(p *output.Page, timeline *hoistv1.FlagTimeline) {
 
 // definitionHeading introduces rules that do not, or may not, decide what the flag serves now.
 func definitionHeading(s *hoistv1.FlagState) string {
-	switch stateText(s) {
+	switch s.GetStatus() {
 	case statusOff:
 		return "When it is enabled:"
 	case statusKilled:

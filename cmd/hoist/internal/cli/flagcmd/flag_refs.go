@@ -74,7 +74,8 @@ The result describes one environment, so name production with -e.`,
 
 // fetchAllVerdicts returns a verdict for every flag. With a server that computes none, each flag is to be reviewed or kept.
 func fetchAllVerdicts(ctx context.Context, a *command.App, n *remote.Node, days int32) (*hoistv1.StaleResponse, error) {
-	verdicts, err := fetchVerdicts(ctx, n, &hoistv1.StaleRequest{Days: max(days, 1), All: true, IncludeRecent: days == 0})
+	verdicts, err := n.Flags.Stale(ctx,
+		&hoistv1.StaleRequest{Environment: n.Environment, Days: max(days, 1), All: true, IncludeRecent: days == 0})
 	if err != nil || verdicts.GetCountedDays() > 0 {
 		return verdicts, err
 	}

@@ -10,7 +10,6 @@ import (
 	"github.com/hoistflags/hoist/cmd/hoist/internal/command"
 	"github.com/hoistflags/hoist/cmd/hoist/internal/output"
 	"github.com/hoistflags/hoist/cmd/hoist/internal/remote"
-	"github.com/hoistflags/hoist/fsm/definitions/cleanup"
 	hoistv1 "github.com/hoistflags/hoist/transport/api/hoist/v1"
 )
 
@@ -34,7 +33,8 @@ Flags with the tag "permanent" are never listed.`,
 			if days == 0 { // the API reads 0 as its default
 				request.Days, request.IncludeRecent = 1, true
 			}
-			response, err := fetchVerdicts(ctx, n, request)
+			request.Environment = n.Environment
+			response, err := n.Flags.Stale(ctx, request)
 			if err != nil {
 				return err
 			}
@@ -58,22 +58,6 @@ Flags with the tag "permanent" are never listed.`,
 	}
 	c.Flags().Int32Var(&request.Days, "days", 30, "days without a change or an evaluation after which a flag is stale")
 	return a.Printing(a.Scoped(c), output.ListFormats...)
-}
-
-// fetchVerdicts returns the server's cleanup verdicts. The stale flags of a server that computes none are to be reviewed.
-func fetchVerdicts(ctx context.Context, n *remote.Node, request *hoistv1.StaleRequest) (*hoistv1.StaleResponse, error) {
-	request.Environment = n.Environment
-	response, err := n.Flags.Stale(ctx, request)
-	if err != nil || response.GetCountedDays() > 0 {
-		return response, err
-	}
-	response.Warnings = []string{
-		"the server computes no cleanup verdicts, so no removal is advised and unused flags may be missing; upgrade the server",
-	}
-	for _, f := range response.GetFlags() {
-		f.Verdict = string(cleanup.Review)
-	}
-	return response, nil
 }
 
 // explainNoStaleFlags prints what was checked, because an empty list may only mean that no flag is old enough.

@@ -165,7 +165,7 @@ func reportAnonymousTarget(ctx context.Context, a *command.App, n *remote.Node, 
 	printAnonymousTarget(a, response.GetRoute())
 }
 
-// printAnonymousTarget prints nothing for a route of an older server, and for one without a split.
+// printAnonymousTarget prints nothing for a route without a split.
 func printAnonymousTarget(a *command.App, r *hoistv1.Route) {
 	if r.GetAnonymousTarget() != "" {
 		a.Print("requests without %s go to %s\n", r.GetUser(), r.GetAnonymousTarget())

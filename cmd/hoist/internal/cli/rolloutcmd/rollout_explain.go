@@ -70,9 +70,6 @@ func addDecisions(p *output.Page, r *hoistv1.Rollout, replayed map[uint64]rollou
 	for _, e := range r.GetEvents() {
 		at := output.Time(e.GetAt()) + "  "
 		text, indent := e.GetSummary(), output.Plain.Of(strings.Repeat(" ", len(at)))
-		if r.GetSummary() == "" { // an older server sends no sentences
-			text = strings.TrimSuffix(output.StatusWords(e.GetKind())+": "+e.GetWhy(), ": ")
-		}
 		if e.GetOverride() {
 			text = strings.TrimSpace(text + " This was a manual override.")
 		}

@@ -21,7 +21,7 @@ import (
 // addRollout adds the progress of a rollout: its steps, its metrics, and what happens next. options selects the server in commands.
 func addRollout(p *output.Page, r *hoistv1.Rollout, options string, now time.Time) {
 	addRolloutTitle(p, r)
-	summary := cmp.Or(r.GetSummary(), r.GetCause()) // an older server sends no summary
+	summary := r.GetSummary()
 	for _, m := range currentMetrics(r) {
 		summary = strings.Replace(summary, " “"+readMetric(m).detail+"”", "", 1) // the metric shows it
 	}

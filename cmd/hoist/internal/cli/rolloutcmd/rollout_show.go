@@ -32,9 +32,7 @@ func rolloutStatusLines(r *hoistv1.Rollout, now time.Time, wide bool) []string {
 	if r.GetTemplate() != "" {
 		lines[0] += "  template " + r.GetTemplate()
 	}
-	if r.GetSummary() != "" { // empty from an older server
-		lines = append(lines, strings.TrimRight("  "+strings.Join(command.OrderOutcome(r, r.GetSummary(), r.GetOutcome()), " "), " "))
-	}
+	lines = append(lines, strings.TrimRight("  "+strings.Join(command.OrderOutcome(r, r.GetSummary(), r.GetOutcome()), " "), " "))
 	if command.RemovalCommand(r) != "" {
 		lines = append(lines, "  to take it from those users too: "+command.RemovalCommand(r))
 	}

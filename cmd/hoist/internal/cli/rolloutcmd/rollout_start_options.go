@@ -114,8 +114,8 @@ func (o *templateOptions) message(cmd *cobra.Command, n *remote.Node) (*hoistv1.
 		}
 		m.Args[name] = value
 	}
-	if err := remote.RequireTemplates(cmd.Context(), n); err != nil || !cmd.Flags().Changed("value") {
-		return m, err
+	if !cmd.Flags().Changed("value") {
+		return m, nil
 	}
 	response, err := n.Flags.Get(cmd.Context(), &hoistv1.GetFlagRequest{Environment: n.Environment, Key: o.flag,
 		Read: &hoistv1.ReadOptions{Consistency: hoistv1.Consistency_CONSISTENCY_LINEARIZABLE}})

@@ -85,7 +85,7 @@ func printNewEvents(a *command.App, r *hoistv1.Rollout, seq, fromRevision uint64
 		if e.GetRevision() < fromRevision || e.GetKind() == "holding" && e.GetMove() == string(model.RolloutActionAdvance) {
 			continue
 		}
-		if output.IsTerminal(a.Stderr) && r.GetSummary() != "" { // an older server sends no sentences
+		if output.IsTerminal(a.Stderr) {
 			p := a.NewPageFor(a.Stderr)
 			p.Item(output.Faint.Of(output.TimeOfDay(e.GetAt().AsTime())+"  "), output.Plain.Of(e.GetSummary()))
 			fmt.Fprint(a.Stderr, p)

@@ -19,7 +19,7 @@ func TestRolloutWait_DescribesStop(t *testing.T) {
 	for want, r := range map[string]*hoistv1.Rollout{
 		"the rollout was aborted by ann":        {Phase: "aborted", Summary: "Aborted by ann."},
 		"the rollout was aborted":               {Phase: "aborted"},
-		"the rollout was rolled back: it broke": {Phase: "rolled_back", Cause: "it broke"},
+		"the rollout was rolled back: it broke": {Phase: "rolled_back", Summary: "it broke."},
 	} {
 		r.EndedAt = timestamppb.Now()
 		require.Equal(t, want, failure.From(rolloutExitError(r, "", false)).Message)

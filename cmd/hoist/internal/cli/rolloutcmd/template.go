@@ -53,7 +53,7 @@ Rollouts that already run keep their plan. In a protected environment, and under
 		}
 		response, err := n.Templates.Get(ctx, &hoistv1.GetTemplateRequest{Environment: n.Environment, Key: args[0]})
 		if err != nil && (connect.CodeOf(err) != connect.CodeNotFound || file == "") {
-			return cmp.Or(remote.RequireTemplates(ctx, n), err)
+			return err
 		}
 		stored := response.GetTemplate()
 		request := &hoistv1.PutTemplateRequest{

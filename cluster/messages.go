@@ -22,8 +22,8 @@ const (
 	kindRollouts                   // requests archived rollout history
 	kindEvents                     // requests missing journal data
 	kindKeyring                    // a keyRequest
-	kindQuery                      // see Node.QueryServers; sent only to servers that set peerState.Queries
-	kindPrecompute                 // see precomputer; sent only to servers that set peerState.Precomputes
+	kindQuery                      // see Node.QueryServers
+	kindPrecompute                 // see precomputer
 )
 
 // appendTimeout appends the caller's remaining time in milliseconds. An absolute deadline would require synchronized clocks.

@@ -60,9 +60,9 @@ type peerState struct {
 	Upgraded  int64 `json:"upgraded,omitempty"`
 	RaisesIn  int64 `json:"raises_in,omitempty"` // leader only: milliseconds until it activates the next state version
 	Archiving bool  `json:"archiving,omitempty"` // its archives have not yet caught up in this epoch
-	Queries   bool  `json:"queries,omitempty"`   // it supports kindQuery
+	Queries   bool  `json:"queries,omitempty"`   // always set: the previous release requires it for kindQuery
 
-	Precomputes bool `json:"precomputes,omitempty"` // it supports kindPrecompute
+	Precomputes bool `json:"precomputes,omitempty"` // likewise for kindPrecompute
 
 	Election *electionState `json:"election,omitempty"` // nil unless it runs a failoverMonitor
 	Links    *linkState     `json:"links,omitempty"`    // nil unless it supports reverse connections

@@ -23,7 +23,7 @@ const (
 // precomputer keeps large writes from blocking the goroutine that applies the log. Before the leader appends a large segment write or
 // the commit of many flags, all servers do its expensive work beside the log; see fsm.State.Precompute.
 //
-// This is only an optimization. If a server is slow, down or older, or if half of the caller's time has passed, the write is appended
+// This is only an optimization. If a server is slow or down, or if half of the caller's time has passed, the write is appended
 // anyway.
 type precomputer struct {
 	node *Node
@@ -79,7 +79,7 @@ func (pc *precomputer) runEverywhere(ctx context.Context, p fsm.Proposal) {
 	var others sync.WaitGroup
 	for _, server := range pc.node.servers() {
 		id := string(server.ID)
-		if r := pc.node.peers.reports.get(id); r.state.Precomputes && r.healthy(start) && !r.lastPollFailed && r.lag <= maxLag {
+		if r := pc.node.peers.reports.get(id); r.healthy(start) && !r.lastPollFailed && r.lag <= maxLag {
 			others.Go(func() {
 				// on failure that server does the work in Apply
 				_, _ = pc.node.network.RequestUntil(ctx, ctx.Done(), id, kindPrecompute, request)

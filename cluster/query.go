@@ -105,9 +105,6 @@ func (m *peerMonitor) query(ctx context.Context, id, topic string, request []byt
 			return nil, errNoQueryResponse
 		}
 	}
-	if !report.state.Queries { // it would close the connection, and with it fail forwarded writes
-		return nil, errors.New("runs an earlier release")
-	}
 	message := append(append(append([]byte{queryStart}, topic...), 0), request...)
 	for body := []byte(nil); len(body) <= maxQueryResponse; {
 		part, err := m.node.network.Request(ctx, id, m.addressOf(id), kindQuery, message)

@@ -188,12 +188,6 @@ func (e *edge) Record(ctx context.Context, scope model.Scope, r *hoistv1.RecordE
 			return out, nil
 		}
 		switch connect.CodeOf(err) {
-		case connect.CodeUnimplemented:
-			return nil, &model.Error{
-				Kind:   apierror.KindUnimplemented,
-				Op:     "record events",
-				Detail: "the upstream of this edge is too old to accept events; upgrade it",
-			}
 		case connect.CodeUnauthenticated, connect.CodePermissionDenied, connect.CodeNotFound:
 			return nil, &model.Error{
 				Kind:   model.KindDenied,

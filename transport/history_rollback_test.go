@@ -215,36 +215,6 @@ func TestFollow_ResetsStateOfAnotherTenantAfterRestart(t *testing.T) {
 	})
 }
 
-// Released subscribers send no last change, and accept a lower revision only with another epoch.
-func TestRollback_ResetsReleasedSubscribers(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		abandoned, kept := forkNodesWithWriteCounts(t, 5, 0)
-		s := newMemoryNetwork()
-		defer s.httpClient.CloseIdleConnections()
-		defer s.serverStarter(t, true)("node", kept)()
-		_, leave := s.startEdgeWithoutAuth(t, "edge", "", "http://node")
-		defer leave()
-		synctest.Wait()
-		requireReset := func(host string) {
-			frames := readUntilNthProgressFrame(t, s.httpClient, host,
-				&hoistv1.FollowRequest{Epoch: apitest.Epoch, Revision: abandoned.Index}, 2)
-			require.Len(t, frames, 4, host)
-			require.Equal(t, apitest.Epoch+"-reset", frames[0].GetSnapshot().GetEpoch())
-			require.Equal(t, apitest.Epoch+"-reset", frames[1].GetProgress().GetEpoch())
-			require.Equal(t, apitest.Epoch, frames[2].GetSnapshot().GetEpoch())
-		}
-		requireReset("node")
-		requireReset("edge")
-		for i := range 10 {
-			kept.PutFlagJSON(t, apitest.BoolFlagServing(fmt.Sprint("kept-", i), "on"))
-		}
-		requireReset("node") // no longer ahead, but the server remembers that this position was abandoned
-		frames := readUntilNthProgressFrame(t, s.httpClient, "node",
-			&hoistv1.FollowRequest{Epoch: apitest.Epoch, Revision: kept.Index - 1}, 1)
-		require.NotNil(t, frames[0].GetDifference())
-	})
-}
-
 func TestRollback_ChangesETagAndEventID(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		abandoned, kept := forkNodesWithWriteCounts(t, 1, 0)

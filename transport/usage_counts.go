@@ -81,7 +81,7 @@ var errUsageNotAccepted = errors.New("the upstream does not accept usage counts"
 // forwardReport sends a client's counts to the upstream of an edge.
 func forwardReport(ctx context.Context, replica *client.Replica, r *hoistv1.ReportUseRequest) error {
 	upstream := replica.Upstream()
-	if upstream == nil || !replica.Reports().AcceptsReports() {
+	if upstream == nil || !replica.Reports().HasMark() {
 		return errUsageNotAccepted
 	}
 	ctx, cancel := context.WithTimeout(ctx, limit.WriteDeadline)
@@ -130,7 +130,7 @@ func (u *usageReporter) receive(ctx context.Context, r *hoistv1.ReportUseRequest
 		application.Name = usage.EscapeName(cmp.Or(r.GetStatus().GetClient().GetApplication(), application.Name))
 		p.RecordSubscription(application, nil)
 	}
-	if batch == nil && r.GetStatus() == nil && (len(known) > 0 || r.GetWhole()) { // a subscriber of an earlier release
+	if batch == nil && r.GetStatus() == nil && (len(known) > 0 || r.GetWhole()) { // a subscriber that has no position yet
 		batch = &hoistv1.UsageBatch{Applications: []*hoistv1.ApplicationUsage{usage.Uncounted("", known, r.GetWhole() && !p.Filtered())}}
 	}
 	// Only an edge may use built-in labels. It has already escaped the names of its clients.

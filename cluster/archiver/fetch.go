@@ -13,7 +13,7 @@ import (
 )
 
 // A request is the sender's last sequence number (uvarint), followed by its epoch. The response is a list of length-prefixed events, or one
-// of the following markers. Older releases send no epoch, ignore one that they receive, and get only events.
+// of the following markers.
 const (
 	responseNotYet     = "\x00w" // the archive is in another epoch
 	responseCheckpoint = "\x00c" // the next event has expired; the checkpoint follows

@@ -277,7 +277,7 @@ func (k *Keyring) applyMessage(m *hoistv1.FollowTokensResponse, first bool) erro
 		}
 		tokens = append(tokens, t)
 	}
-	tokens = append(tokens, k.state.Load().revokedTokens(m, tokens, first)...)
+	tokens = append(tokens, k.state.Load().revokedTokens(m, tokens)...)
 	k.replace(keyringState{epoch: m.GetEpoch(), revision: m.GetRevision(), tokens: tokens})
 	k.save(tokens, cachedPosition{Epoch: m.GetEpoch(), Revision: m.GetRevision()})
 	return nil

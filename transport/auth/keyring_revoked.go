@@ -16,22 +16,21 @@ const maxRevoked = 1000
 
 // revokedTokens returns the held tokens that are missing from the complete message m because they were revoked, with RevokedAt set.
 // Upstreams omit revoked tokens, so an edge can only infer this. It affects only the error message: a missing token is rejected anyway.
-// listed are the decoded tokens of m, and first is set if m is the first message of its stream.
-func (s *keyringState) revokedTokens(m *hoistv1.FollowTokensResponse, listed []*fsm.Token, first bool) (revoked []*fsm.Token) {
+// listed are the decoded tokens of m.
+func (s *keyringState) revokedTokens(m *hoistv1.FollowTokensResponse, listed []*fsm.Token) (revoked []*fsm.Token) {
 	present := make(map[string]bool, len(listed))
 	for _, t := range listed {
 		present[t.ID] = true
 	}
 	// A token also disappears if a restore starts a new epoch, or if this release cannot decode it.
 	certain := !s.cached && s.epoch != "" && s.epoch == m.GetEpoch() && len(listed) == len(m.GetTokens())+len(m.GetScopedTokens())
-	sendsScoped := !first || len(m.GetScopedTokens()) > 0 // a new upstream may run an earlier release, which omits scoped keys
 	now := time.Now().UnixMilli()
 	for _, t := range s.tokens {
 		switch scoped := source.NewFilter(&t.Grant) != nil; {
 		case present[t.ID], scoped && t.Kind == model.TokenServer: // upstreams send scoped server keys even when they are revoked
 		case t.RevokedAt > 0:
 			revoked = append(revoked, t)
-		case certain && !t.RevokedOrExpired(now) && (!scoped || sendsScoped): // an expired token may have been evicted
+		case certain && !t.RevokedOrExpired(now): // an expired token may have been evicted
 			ended := *t
 			ended.RevokedAt = now
 			revoked = append(revoked, &ended)

@@ -49,7 +49,6 @@ func TestKeyring_ReportsRevocationOnlyIfItIsCertain(t *testing.T) {
 		"revoked":                    {&message{Tokens: record(0)}, &message{Epoch: "a"}, false, revoked},
 		"revoked while disconnected": {&message{Tokens: record(0)}, &message{Epoch: "a"}, true, revoked},
 		"scoped and revoked":         {&message{ScopedTokens: record(0, "key:a")}, &message{Epoch: "a"}, false, revoked},
-		"scoped, earlier upstream":   {&message{ScopedTokens: record(0, "key:a")}, &message{Epoch: "a"}, true, unknown},
 		"restored from a backup":     {&message{Tokens: record(0)}, &message{Epoch: "b"}, true, unknown},
 		"expired and evicted":        {&message{Tokens: record(1)}, &message{Epoch: "a"}, false, unknown},
 		"unreadable":                 {&message{Tokens: record(0)}, &message{Epoch: "a", Tokens: [][]byte{[]byte("[]")}}, false, unknown},

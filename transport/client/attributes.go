@@ -68,8 +68,7 @@ func keepDeclared(batch *hoistv1.RecordEventsRequest, declared []*hoistv1.Declar
 	}
 }
 
-// record sends a batch. If its exposures have attributes, it first sends an empty batch to learn which of them are declared. Servers of
-// earlier releases declare none, and so never receive the field.
+// record sends a batch. If its exposures have attributes, it first sends an empty batch to learn which of them are declared.
 func (rep *Reporter) record(
 	ctx context.Context, server *Services, batch *hoistv1.RecordEventsRequest,
 ) (*hoistv1.RecordEventsResponse, error) {

@@ -13,8 +13,7 @@ import (
 )
 
 // streamToken authorizes only the event stream of one scope. An EventSource cannot send credentials and reuses its URL for as long as the
-// browser tab is open, so the token is stateless and valid for as long as its parent API token. It is constant within a time slot. Earlier
-// releases accept it for only two slots, within which a polling client gets a new URL.
+// browser tab is open, so the token is stateless and valid for as long as its parent API token. It is constant within a time slot.
 type streamToken struct {
 	id         string // ID of the parent token; "open" if authentication is disabled
 	scope      model.Scope
@@ -44,15 +43,15 @@ func streamTokenOf(v caller, now time.Time) streamToken {
 // client reports whether the stream is restricted to client-visible flags.
 func (t streamToken) client() bool { return t.visibility == string(model.TokenClient) }
 
-// legacyExpiry returns when earlier releases stop accepting the token: at the end of the next slot.
-func (t streamToken) legacyExpiry() time.Time {
+// nextSlotEnd returns the last field of the payload. It limits nothing, but servers of other releases sign it too.
+func (t streamToken) nextSlotEnd() time.Time {
 	return time.Unix((t.slot+2)*int64(slotLength/time.Second), 0)
 }
 
 func (t streamToken) payload() string {
 	return strings.Join([]string{
 		tokenFormat, t.id, t.scope.Tenant, t.scope.Environment, t.visibility,
-		strconv.FormatInt(t.slot, 10), strconv.FormatInt(t.legacyExpiry().Unix(), 10),
+		strconv.FormatInt(t.slot, 10), strconv.FormatInt(t.nextSlotEnd().Unix(), 10),
 	}, "\x00")
 }
 

@@ -12,8 +12,8 @@ import (
 	hoistv1 "github.com/hoistflags/hoist/transport/api/hoist/v1"
 )
 
-// hideUnknownEndDates removes end dates from the responses to a client that does not name the field. Released commands decode records
-// strictly, and released Terraform providers do not write a flag whose binary message has an unknown field.
+// hideUnknownEndDates removes end dates from the responses to a client that does not name the field. Such a client may decode records
+// strictly.
 func hideUnknownEndDates(next connect.UnaryFunc) connect.UnaryFunc {
 	return func(ctx context.Context, request connect.AnyRequest) (connect.AnyResponse, error) {
 		response, err := next(ctx, request)

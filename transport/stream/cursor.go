@@ -32,8 +32,6 @@ type Cursor struct {
 	closed         bool
 	poll           bool // see Request.Poll
 
-	transitional bool // the pending frames have a transitional epoch; see resetReleased
-
 	// lifetime is cancelled when the stream reaches its maximum age or the hub is drained. With a separate timer and a shared channel,
 	// every wait would have to reset the timer and lock the channel.
 	lifetime context.Context
@@ -49,9 +47,6 @@ func (c *Cursor) Position() Position { return Position{Epoch: c.history.epoch, R
 func (c *Cursor) begin(ctx context.Context, r Request, start resumption) error {
 	if !start.reset {
 		return c.catchUp(ctx)
-	}
-	if r.LastChange == nil && r.At.Revision != HeadRevision {
-		return c.resetReleased(ctx)
 	}
 	frame, err := encodeReset(start.head)
 	c.pending, c.needsCatchUp, c.leaving = []*Frame{frame}, true, r.At.Revision == HeadRevision
@@ -94,8 +89,6 @@ func (c *Cursor) advance(ctx context.Context) (_ *Frame, err error) {
 			err = io.EOF
 		case c.evicted:
 			err = c.goAway("the data of this server is not current", evictWithin)
-		case c.transitional:
-			err = c.awaitTransition(ctx)
 		case c.needsCatchUp:
 			err = c.catchUp(ctx)
 		case c.lifetime.Err() != nil:
@@ -117,7 +110,7 @@ func (c *Cursor) lags() bool { return c.at.next.Load() != nil || c.at.cut.Load()
 // HasPending reports whether Next returns a frame without waiting. It looks ahead only for a confirmation request, which usually follows
 // its change within milliseconds.
 func (c *Cursor) HasPending() bool {
-	if len(c.pending) == 0 && !c.leaving && !c.transitional && !c.needsCatchUp {
+	if len(c.pending) == 0 && !c.leaving && !c.needsCatchUp {
 		if next := c.at.next.Load(); next != nil && next.confirm > 0 && next.history == c.history {
 			c.at = next
 			c.queueConfirm(next)
@@ -176,7 +169,6 @@ func (c *Cursor) leaveHistory(now historyID) error {
 	if now.epoch != c.history.epoch {
 		return ErrRestored
 	}
-	c.feed.hub.abandoned.add(c.history.epoch, c.revision)
 	return c.goAway("the edge has replaced its state", resetWithin)
 }
 
@@ -213,7 +205,7 @@ func (c *Cursor) catchUp(ctx context.Context) error {
 			return c.queueFirstMark(applied)
 		}
 	}
-	b, err := f.sharedSnapshot(ctx, false)
+	b, err := f.sharedSnapshot(ctx)
 	if err != nil {
 		return err
 	}

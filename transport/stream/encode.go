@@ -59,12 +59,12 @@ func (p *packer) flush(last bool) {
 }
 
 // encodeSnapshot encodes all records of s as snapshot parts.
-func encodeSnapshot(s *view, epoch string) ([]*Frame, error) {
+func encodeSnapshot(s *view) ([]*Frame, error) {
 	var frames []*Frame
 	var failed error
 	p := packer{emit: func(records []*hoistv1.Record, last bool) {
 		part := &hoistv1.SnapshotPart{
-			Epoch: epoch, Revision: s.Revision(), ChangedAt: s.frameTime(), Index: int32(len(frames)),
+			Epoch: s.Epoch(), Revision: s.Revision(), ChangedAt: s.frameTime(), Index: int32(len(frames)),
 			Last: last, Records: records, Owners: s.owners,
 			ScopeRevision: s.ScopeRevision(false), ClientRevision: s.ScopeRevision(true), SegmentRevision: s.SegmentRevision(),
 		}
@@ -99,8 +99,7 @@ func encodeDifference(s *view, d evaluator.Difference, memberEdits bool) ([]*Fra
 		frames = append(frames, frame)
 	}}
 	d = s.addDependents(d)
-	// pack flushes full frames as it goes. The removals are sent in the last frame, by which time they are complete.
-	gone = append(gone, s.pack(&p, d.Flags, d.Segments, d.From)...)
+	s.pack(&p, d.Flags, d.Segments, d.From)
 	p.flush(true)
 	return frames, failed
 }

@@ -65,9 +65,8 @@ type feed struct {
 	oldest       *node               // the first node of the window
 	nodes, bytes int
 
-	blobs            sync.Mutex       // guards the shared snapshots; held while encoding, so that concurrent subscribers share the work
-	blob             *encodedSnapshot // the shared snapshot; nil until a subscriber needs it
-	transitionalBlob *encodedSnapshot // the same under the transitional epoch
+	blobs sync.Mutex       // guards the shared snapshots; held while encoding, so that concurrent subscribers share the work
+	blob  *encodedSnapshot // the shared snapshot; nil until a subscriber needs it
 
 	misses     sync.Mutex                  // guards the cache of catch-up differences, which covers only the latest snapshot
 	missTarget *evaluator.Snapshot         // the target snapshot of the cached differences
@@ -250,16 +249,12 @@ func (f *feed) since(s *evaluator.Snapshot, from uint64, snapshotGiven bool) ([]
 
 // sharedSnapshot returns the shared snapshot, rebuilding it at most every 10 s. After a restart, thousands of subscribers request it at
 // once. They get the same bytes, followed by a difference for later changes.
-func (f *feed) sharedSnapshot(ctx context.Context, transitional bool) (*encodedSnapshot, error) {
+func (f *feed) sharedSnapshot(ctx context.Context) (*encodedSnapshot, error) {
 	f.blobs.Lock()
 	defer f.blobs.Unlock()
 	now := f.live.Snapshot()
-	cached, epoch, maxAge := &f.blob, now.Epoch(), rebuildEvery
-	if transitional { // no difference follows it, so it must be current
-		cached, epoch, maxAge = &f.transitionalBlob, epoch+transitionalSuffix, 0
-	}
-	if b := *cached; b != nil && b.snapshot.SameHistory(now) && b.snapshot.HasOwners() == now.HasOwners() &&
-		(b.snapshot == now || time.Since(b.createdAt) < maxAge) {
+	if b := f.blob; b != nil && b.snapshot.SameHistory(now) && b.snapshot.HasOwners() == now.HasOwners() &&
+		(b.snapshot == now || time.Since(b.createdAt) < rebuildEvery) {
 		// An older snapshot is usable only if a difference from it is still available. It must not have flags that have left the scope.
 		if d, ok := now.Since(b.snapshot.Revision()); ok && (f.key.filtered == nil || d.Empty()) {
 			return b, nil
@@ -271,10 +266,10 @@ func (f *feed) sharedSnapshot(ctx context.Context, transitional bool) (*encodedS
 	case <-ctx.Done():
 		return nil, ctx.Err()
 	}
-	frames, err := encodeSnapshot(f.view(now), epoch)
+	frames, err := encodeSnapshot(f.view(now))
 	if err != nil {
 		return nil, err
 	}
-	*cached = &encodedSnapshot{snapshot: now, frames: frames, createdAt: time.Now()}
-	return *cached, nil
+	f.blob = &encodedSnapshot{snapshot: now, frames: frames, createdAt: time.Now()}
+	return f.blob, nil
 }

@@ -19,15 +19,14 @@ var (
 )
 
 const (
-	markEvery      = 2 * time.Second        // interval of progress marks, the only frames that carry the data's age
-	behindWait     = 2 * time.Second        // how long to wait for this server to reach a subscriber's revision
-	lagWait        = 100 * time.Millisecond // the part of behindWait before the cluster is queried for its newest revision
-	transitionTime = 2 * time.Second        // see Cursor.resetReleased
-	resetWithin    = 500 * time.Millisecond // reconnect window after an edge's state was replaced
-	evictWithin    = 500 * time.Millisecond // reconnect window after an eviction, which is paced already
-	rebuildEvery   = 10 * time.Second       // minimum age of the shared snapshot before it is rebuilt
-	buildersMax    = 8                      // maximum concurrent snapshot encodings
-	retryWithin    = 3 * time.Second        // reconnect window of a go-away
+	markEvery    = 2 * time.Second        // interval of progress marks, the only frames that carry the data's age
+	behindWait   = 2 * time.Second        // how long to wait for this server to reach a subscriber's revision
+	lagWait      = 100 * time.Millisecond // the part of behindWait before the cluster is queried for its newest revision
+	resetWithin  = 500 * time.Millisecond // reconnect window after an edge's state was replaced
+	evictWithin  = 500 * time.Millisecond // reconnect window after an eviction, which is paced already
+	rebuildEvery = 10 * time.Second       // minimum age of the shared snapshot before it is rebuilt
+	buildersMax  = 8                      // maximum concurrent snapshot encodings
+	retryWithin  = 3 * time.Second        // reconnect window of a go-away
 )
 
 // Observer receives stream metrics. Its methods must not block.
@@ -71,7 +70,7 @@ type Request struct {
 	Form        uint32
 	Age         time.Duration
 	MemberEdits bool    // the subscriber supports segment member edits
-	LastChange  *Change // identifies the content at At.Revision; nil for subscribers of released versions
+	LastChange  *Change // identifies the content at At.Revision; nil if the subscriber sends none
 	Poll        bool    // end the stream after a second, so that a buffering proxy delivers it; overrides Age
 
 	Filtered        *evaluator.Live // the part of the environment that a scoped token receives; nil: all of it
@@ -93,13 +92,12 @@ type feedKey struct {
 
 // Hub holds the feeds of all subscribed environments. It is safe for concurrent use.
 type Hub struct {
-	cfg       Config
-	polls     pollPacer
-	building  chan struct{}   // semaphore for snapshot encoding, which bounds memory use after a restart
-	open      context.Context // ends with Drain
-	drain     context.CancelFunc
-	running   sync.WaitGroup // one run per feed
-	abandoned abandonedHistory
+	cfg      Config
+	polls    pollPacer
+	building chan struct{}   // semaphore for snapshot encoding, which bounds memory use after a restart
+	open     context.Context // ends with Drain
+	drain    context.CancelFunc
+	running  sync.WaitGroup // one run per feed
 
 	mu     sync.Mutex // guards the fields below, and each feed's subscriber count
 	feeds  map[feedKey]*feed

@@ -3,7 +3,6 @@ package stream
 import (
 	"context"
 	"math"
-	"sync"
 	"time"
 
 	"github.com/hoistflags/hoist/evaluator"
@@ -44,12 +43,7 @@ func (h *Hub) resume(ctx context.Context, p feedKey, live *evaluator.Live, r Req
 	case err != nil:
 		return resumption{}, err
 	case head < r.At.Revision:
-		if r.At.Revision != HeadRevision {
-			h.abandoned.add(epoch, r.At.Revision)
-		}
 		return resumption{reset: true, head: head}, nil
-	case r.LastChange == nil && h.abandoned.covers(r.At):
-		return resumption{reset: true}, nil
 	case r.LastChange != nil && !h.inHistory(p.tenant, live.Snapshot(), *r.LastChange, r.At.Revision):
 		return resumption{reset: true}, nil
 	case r.At.Epoch != epoch:
@@ -119,61 +113,4 @@ func (h *Hub) isLogged(tenant string, c Change) bool {
 // size returns the number of records and removals in a difference.
 func size(d evaluator.Difference) int {
 	return len(d.Flags) + len(d.Segments) + len(d.RemovedFlags) + len(d.RemovedSegments)
-}
-
-// abandonedHistory is the highest position known to belong to a history that the cluster has left. Subscribers of released versions
-// do not send their last change, so any of their positions up to this one may be from that history too.
-type abandonedHistory struct {
-	mu         sync.Mutex
-	end        Position
-	lastSeenAt time.Time
-}
-
-// abandonedFor limits how long a position counts as abandoned. A quiet cluster may never pass it, and any subscriber can claim one.
-const abandonedFor = 24 * time.Hour
-
-func (a *abandonedHistory) add(epoch string, revision uint64) {
-	a.mu.Lock()
-	defer a.mu.Unlock()
-	if epoch != a.end.Epoch || revision > a.end.Revision || time.Since(a.lastSeenAt) >= abandonedFor {
-		a.end, a.lastSeenAt = Position{epoch, revision}, time.Now()
-	}
-}
-
-func (a *abandonedHistory) covers(p Position) bool {
-	a.mu.Lock()
-	defer a.mu.Unlock()
-	return p.Epoch == a.end.Epoch && p.Revision <= a.end.Revision && time.Since(a.lastSeenAt) < abandonedFor
-}
-
-// transitionalSuffix makes the epoch under which a subscriber of a released version is reset.
-const transitionalSuffix = "-reset"
-
-// resetReleased replaces the state of a subscriber that does not know Reset frames. Within one epoch such a subscriber never accepts
-// a lower revision, and a released edge does not pass the replacement on. So it gets the current state under a transitional epoch
-// first. It keeps that for transitionTime, long enough for an edge's own subscribers to follow, and then gets the real epoch.
-func (c *Cursor) resetReleased(ctx context.Context) error {
-	f := c.feed
-	b, err := f.sharedSnapshot(ctx, true)
-	if err != nil {
-		return err
-	}
-	mark, err := f.encodeProgress(b.snapshot.Epoch()+transitionalSuffix, b.snapshot.Revision(), f.sendsOwners(b.snapshot))
-	if err != nil {
-		return err
-	}
-	c.pending = append(append([]*Frame{}, b.frames...), mark)
-	c.needsCatchUp, c.transitional = true, true
-	return nil
-}
-
-// awaitTransition returns when the subscriber has had its transitional epoch for long enough.
-func (c *Cursor) awaitTransition(ctx context.Context) error {
-	c.transitional = false
-	select {
-	case <-time.After(transitionTime):
-	case <-c.lifetime.Done():
-	case <-ctx.Done():
-	}
-	return ctx.Err()
 }

@@ -7,24 +7,17 @@ import (
 	hoistv1 "github.com/hoistflags/hoist/transport/api/hoist/v1"
 )
 
-// unspecifiedSchemaVersion is the definition format of first-release subscribers, which do not declare one. They support
-// evaluator.FirstSchemaVersion, and end their stream on a record that they cannot decode.
-const unspecifiedSchemaVersion = 0
-
 // schemaVersionOf returns the definition format in which to serve a subscriber. All subscribers that support this release's newest format
 // share it.
 func schemaVersionOf(requested uint32) int {
-	if max(requested, evaluator.FirstSchemaVersion) >= evaluator.NewestSchemaVersion {
-		return evaluator.NewestSchemaVersion
-	}
-	return int(requested)
+	return int(min(max(requested, evaluator.FirstSchemaVersion), evaluator.NewestSchemaVersion))
 }
 
 // view is a snapshot as seen by subscribers that support definitions up to a given format. A record is sent only if they can also decode
 // all its dependencies, because a flag without one of its segments would be served to the wrong users.
 type view struct {
 	*evaluator.Snapshot
-	schemaVersion int                // the newest format that the subscribers support, or unspecifiedSchemaVersion
+	schemaVersion int                // the newest format that the subscribers support
 	seen          map[string]closure // memoized by flag key, or by "/" and the segment key
 
 	scoped bool // the snapshot is filtered
@@ -59,9 +52,7 @@ func Unreadable(s *evaluator.Snapshot, schemaVersion uint32) (keys []string) {
 // readsAll reports whether the subscribers support every format.
 func (v *view) readsAll() bool { return v.schemaVersion >= evaluator.NewestSchemaVersion }
 
-func (v *view) reads(schemaVersion int) bool {
-	return schemaVersion <= max(v.schemaVersion, evaluator.FirstSchemaVersion)
-}
+func (v *view) reads(schemaVersion int) bool { return schemaVersion <= v.schemaVersion }
 
 func (v *view) flag(f *evaluator.Compiled) closure {
 	_, revision, _ := v.Flag(f.Key())
@@ -132,8 +123,8 @@ func (v *view) addDependents(d evaluator.Difference) evaluator.Difference {
 	return d
 }
 
-// pack adds the records that changed after from to p. It returns removals for the records that first-release subscribers cannot decode.
-func (v *view) pack(p *packer, flags []*evaluator.Compiled, segments []*evaluator.CompiledSegment, from uint64) (gone []*hoistv1.Removal) {
+// pack adds the records that changed after from to p.
+func (v *view) pack(p *packer, flags []*evaluator.Compiled, segments []*evaluator.CompiledSegment, from uint64) {
 	add := func(kind hoistv1.RecordKind, key, owner string, revision uint64, c closure, body []byte) {
 		if !v.owners {
 			owner = ""
@@ -143,12 +134,9 @@ func (v *view) pack(p *packer, flags []*evaluator.Compiled, segments []*evaluato
 		} else if revision <= from {
 			revision = c.newest // so that an edge also forwards the change to its subscribers
 		}
-		switch {
-		case v.reads(c.schemaVersion):
+		if v.reads(c.schemaVersion) {
 			p.add(kind, key, owner, revision, body)
-		case v.schemaVersion == unspecifiedSchemaVersion:
-			gone = append(gone, &hoistv1.Removal{Kind: kind, Key: key})
-		default:
+		} else {
 			p.add(kind, key, owner, revision, nil)
 			p.records[len(p.records)-1].Form = uint32(c.schemaVersion)
 		}
@@ -169,5 +157,4 @@ func (v *view) pack(p *packer, flags []*evaluator.Compiled, segments []*evaluato
 		_, revision, _ := v.Segment(g.Key())
 		add(hoistv1.RecordKind_RECORD_KIND_SEGMENT, g.Key(), "", revision, v.segment(g), g.Record())
 	}
-	return gone
 }

@@ -70,7 +70,7 @@ func TestHub_FiltersRecordsBySubscriberSchemaVersion(t *testing.T) {
 		put([]string{permission, needs, plain, `{"key":"newer",` + head + on}, []string{group})
 
 		followers := map[uint32]*stream.Cursor{}
-		for _, schemaVersion := range []uint32{0, 1, newest} {
+		for _, schemaVersion := range []uint32{1, newest} {
 			c, err := h.Follow(t.Context(), stream.Request{Environment: "dev", Form: schemaVersion})
 			require.NoError(t, err)
 			defer c.Close()
@@ -92,14 +92,14 @@ func TestHub_FiltersRecordsBySubscriberSchemaVersion(t *testing.T) {
 				require.Len(t, got, len(want[schemaVersion]), "form %d: %v", schemaVersion, got)
 			}
 		}
-		gone, left := "gone", fmt.Sprint("form ", evaluator.NewestSchemaVersion)
+		left := fmt.Sprint("form ", evaluator.NewestSchemaVersion)
 		put([]string{newerFlag}, nil)
 		hear(map[uint32]map[string]string{
-			0: {"newer": gone, "needs": gone}, 1: {"newer": left, "needs": left}, newest: {"newer": newerFlag},
+			1: {"newer": left, "needs": left}, newest: {"newer": newerFlag},
 		})
 		put(nil, []string{newerGroup})
 		hear(map[uint32]map[string]string{
-			0: {"group": gone, "asks": gone}, 1: {"group": left, "asks": left}, newest: {"group": newerGroup},
+			1: {"group": left, "asks": left}, newest: {"group": newerGroup},
 		})
 		time.Sleep(11 * time.Second)                   // until the shared snapshot is rebuilt
 		for _, schemaVersion := range []uint32{0, 1} { // a new subscriber gets the same records
@@ -107,22 +107,22 @@ func TestHub_FiltersRecordsBySubscriberSchemaVersion(t *testing.T) {
 			require.NoError(t, err)
 			got := summarizeRecords(decodeFrame(t, nextFrame(t, c)))
 			require.Equal(t, plain, got["plain"])
-			require.Len(t, got, map[uint32]int{0: 1, 1: 5}[schemaVersion])
+			require.Len(t, got, 5)
 			c.Close()
 		}
 		killed := `{"key":"newer",` + head + off
 		put([]string{killed}, nil)
 		hear(map[uint32]map[string]string{
-			0: {"newer": killed, "needs": needs}, 1: {"newer": killed, "needs": needs}, newest: {"newer": killed},
+			1: {"newer": killed, "needs": needs}, newest: {"newer": killed},
 		})
 		disabled := `{"key":"asks","type":"boolean","variants":[{"key":"on","value":true},{"key":"off","value":false}],"off":"off"`
 		rest := `,"rules":[{"id":"a",` + newer + `,"then":{"variant":"off"}}]`
 		put([]string{disabled + rest + on}, nil)
-		hear(map[uint32]map[string]string{0: {"asks": disabled + on}, 1: {"asks": disabled + on}, newest: {"asks": disabled + rest + on}})
+		hear(map[uint32]map[string]string{1: {"asks": disabled + on}, newest: {"asks": disabled + rest + on}})
 		put(nil, []string{group})
-		hear(map[uint32]map[string]string{0: {"group": group}, 1: {"group": group}, newest: {"group": group}})
+		hear(map[uint32]map[string]string{1: {"group": group}, newest: {"group": group}})
 		tried := `{"key":"plain",` + head + `,"rules":[{"id":"x",` + newer + `,"then":{"variant":"off","label":"experiment/x"}}]` + on
 		put([]string{tried}, nil)
-		hear(map[uint32]map[string]string{0: {"plain": plain}, 1: {"plain": plain}, newest: {"plain": tried}})
+		hear(map[uint32]map[string]string{1: {"plain": plain}, newest: {"plain": tried}})
 	})
 }

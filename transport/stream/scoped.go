@@ -8,7 +8,7 @@ import "github.com/hoistflags/hoist/evaluator"
 //
 //   - A scoped subscriber gets a snapshot, unless it states that its flags were received with the same token.
 //   - The leader times in scoped frames are shifted, so the last change of a scoped state is never in the history of an unscoped stream.
-//   - A subscriber of a released version sends no last change. It gets a snapshot if the environment has scoped keys.
+//   - A subscriber that sends no last change gets a snapshot if the environment has scoped keys.
 
 // ScopedTime returns the changed_at of a scoped frame for a leader time. It is earlier, because the times that an edge remembers for
 // coalesced changes are later than the true ones.

@@ -120,7 +120,7 @@ func rejectionError(response *http.Response, body []byte) error {
 	switch status := response.StatusCode; {
 	case status == http.StatusNotImplemented, status == http.StatusNotFound:
 		return signInError(connect.CodeUnimplemented, "UNIMPLEMENTED",
-			"the address does not support it; use a server, not an edge, and upgrade a server of an earlier release")
+			"the address does not support it; use a server, not an edge")
 	case isTemporary(status): // also for an unknown outcome, because an unused session is harmless
 		return signInError(connect.CodeUnavailable, codeNotReady, problem.Detail)
 	}

@@ -25,7 +25,7 @@ type Client struct {
 	Application, ApplicationVersion, Instance, SDK, SDKVersion string
 
 	Protocol    string
-	Form        uint32 // the schema version of a Sync client; 0 for the first release
+	Form        uint32 // the schema version of a Sync client
 	Via         string // the instance of the edge to which it is connected
 	Address     string
 	TokenName   string
@@ -35,8 +35,6 @@ type Client struct {
 	Heard       time.Duration // time since it was last heard from
 
 	CountsRequests bool
-	// HidesEventOrigins is set for an edge of an earlier release, which forwards the events of client tokens as its own.
-	HidesEventOrigins bool
 
 	State  string
 	Reason string        // why State is not Current
@@ -66,7 +64,6 @@ func clientOf(s *hoistv1.ClientStatus) Client {
 		TokenName: s.GetTokenName(), Connections: s.GetConnections(), CountsRequests: s.GetCountsRequests(),
 		Epoch: s.GetEpoch(), Revision: s.GetRevision(), Heard: time.Duration(s.GetAgeMs()) * time.Millisecond,
 		session: c.GetSession(), tokenID: s.GetTokenId(), edgeToken: s.GetEdgeToken(),
-		HidesEventOrigins: !c.GetMarksClientEvents() && (c.GetSdk() == edgeSDK || c.GetSdk() == "" && s.GetEdgeToken()),
 	}
 }
 
@@ -124,9 +121,9 @@ func (c Client) whyUnconfirmed() string {
 	case c.Application == sdkfile.Application:
 		return "wrote an offline file, which receives no changes"
 	case c.edgeToken:
-		return "an earlier release; the clients behind it are unknown"
+		return "it does not report; the clients behind it are unknown"
 	}
-	return "an earlier release, or reporting is off"
+	return "reporting is off"
 }
 
 // markAmbiguous gives distinct names to reporting clients that share one, such as a crashed process and its successor.

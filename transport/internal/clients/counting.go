@@ -13,10 +13,9 @@ import (
 )
 
 // Coverage has the sorted names of an application's tokens that can read a flag, by whether any of their processes counts requests. A
-// name is empty for processes that connect without authentication, or that only an older server remembers.
+// name is empty for processes that connect without authentication.
 type Coverage struct {
 	Counted, Uncounted []string
-	Ambiguous          []string // a process counts, but an older server or edge does not report which token of this name it has
 }
 
 // CountingApplications returns the applications that have counted requests within a day, with their coverage of a flag. gaps has the
@@ -24,21 +23,11 @@ type Coverage struct {
 func (d *Directory) CountingApplications(
 	ctx context.Context, scope model.Scope, flag string,
 ) (applications map[string]Coverage, gaps []string) {
-	withoutCopies := make(chan map[string]string, 1)
-	go func() {
-		_, missing := d.cluster.QueryServers(ctx, useCopiesTopic, []byte("[]"))
-		withoutCopies <- missing
-	}()
-	v := d.gather(ctx, query{Scope: scope, OnlyCounting: true, ByApplication: true})
-	for name := range <-withoutCopies {
-		if v.servers[name] != nil {
-			gaps = append(gaps, "server "+name+" runs an older release, which forgets the processes that have ended")
-		}
-	}
-	recent, access := v.clients, d.accessTo(scope, flag)
+	recent := d.gather(ctx, query{Scope: scope, OnlyCounting: true, ByApplication: true}).clients
+	access := d.accessTo(scope, flag)
 	applications = map[string]Coverage{}
 	for _, s := range recent {
-		if gap := gapOf(tokenUseOf(s), access); gap != "" {
+		if gap := gapOf(tokenUseOf(s)); gap != "" {
 			gaps = append(gaps, gap)
 		}
 		if s.GetCountsRequests() && tokenUseOf(s) != excessUse {
@@ -58,14 +47,12 @@ func (d *Directory) CountingApplications(
 const lostUsesGap = "less than a day ago, a server was upgraded or restored without its list of the processes that had run"
 
 // gapOf returns why a use can stand for the token of any application, or "".
-func gapOf(use tokenUse, access flagAccess) string {
-	switch {
-	case use == excessUse:
+func gapOf(use tokenUse) string {
+	switch use {
+	case excessUse:
 		return fmt.Sprintf("more than %d combinations of an application and a token were used in a day", maxTokenUses)
-	case use == lostUse:
+	case lostUse:
 		return lostUsesGap
-	case use.token.id == "" && use.application == use.token.name && slices.ContainsFunc(access.validTokens(use.token), access.inScope):
-		return "less than a day ago, an older server or edge did not report which application used token " + use.token.name
 	}
 	return ""
 }
@@ -123,8 +110,6 @@ func (c *Coverage) add(ref tokenRef, isCounted bool, access flagAccess) {
 		return
 	case !isCounted:
 		names = &c.Uncounted
-	case len(tokens) > 1:
-		names = &c.Ambiguous
 	default:
 		names = &c.Counted
 	}

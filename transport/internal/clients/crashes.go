@@ -61,11 +61,6 @@ func applicationOf(s *hoistv1.ClientStatus) string {
 	return cmp.Or(s.GetClient().GetApplication(), s.GetTokenName())
 }
 
-// hasFallenSilent reports whether a client that counts requests has become silent during an attempt.
-func hasFallenSilent(s *hoistv1.ClientStatus, heardAgo, attemptAge time.Duration) bool {
-	return s.GetCountsRequests() && !s.GetClosing() && heardAgo > silentAfter && heardAgo <= attemptAge+silentAfter
-}
-
 // crashOf reports whether a status is that of an SDK process that may have crashed. That includes an idle process, because its
 // next request can end it before its status is sent.
 func crashOf(s *hoistv1.ClientStatus, attemptAge time.Duration) (requesthealth.Crash, bool) {
@@ -82,19 +77,17 @@ func hasLostStream(s *hoistv1.ClientStatus) bool {
 	return s.GetConnections() == 0 && s.GetDisconnectedMs() > 0
 }
 
-// suspectedLosses returns the clients that have crashed or fallen silent as far as this server knows. Only an older
-// leader needs the silent ones.
+// suspectedLosses returns the clients that have crashed as far as this server knows.
 func (e *Environment) suspectedLosses(attemptAge time.Duration) (list []*hoistv1.ClientStatus) {
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	now := time.Now()
 	for _, one := range e.entries {
-		isSilent := hasFallenSilent(one.status.Load(), now.Sub(one.lastSeen), attemptAge)
-		if !isSilent && one.disconnected.IsZero() {
+		if one.disconnected.IsZero() {
 			continue
 		}
 		s := one.statusAt(now)
-		if _, hasCrashed := crashOf(s, attemptAge); hasCrashed || isSilent {
+		if _, hasCrashed := crashOf(s, attemptAge); hasCrashed {
 			list = append(list, s)
 		}
 	}

@@ -79,8 +79,8 @@ type query struct {
 	Epoch   string      `json:"epoch,omitempty"`
 	Confirm uint64      `json:"confirm,omitempty"` // if not 0, the server asks the clients that may lack this revision to report
 
-	OnlyEdges    bool `json:"onlyEdges,omitempty"`    // servers of earlier releases ignore it
-	OnlyCounting bool `json:"onlyCounting,omitempty"` // likewise
+	OnlyEdges    bool `json:"onlyEdges,omitempty"`
+	OnlyCounting bool `json:"onlyCounting,omitempty"`
 
 	ByApplication bool `json:"byApplication,omitempty"` // with OnlyCounting: the uses of tokens instead of processes
 

@@ -104,13 +104,3 @@ func TestRegistry_UsesUnder1KiBPerClient(t *testing.T) {
 	require.Less(t, (heap()-before)/count, int64(1024), "bytes per client")
 	require.Zero(t, testing.AllocsPerRun(1000, func() { e.Evaluated(OFREP, token, "shop") }))
 }
-
-func TestClientOf_RecognizesAnEdgeThatHidesEventOrigins(t *testing.T) {
-	hides := func(info *hoistv1.ClientInfo, edgeToken bool) bool {
-		return clientOf(&hoistv1.ClientStatus{Client: info, EdgeToken: edgeToken}).HidesEventOrigins
-	}
-	require.True(t, hides(&hoistv1.ClientInfo{Sdk: edgeSDK}, true))
-	require.True(t, hides(nil, true), "the first release sends no identity")
-	require.False(t, hides(&hoistv1.ClientInfo{Sdk: edgeSDK, MarksClientEvents: true}, true))
-	require.False(t, hides(&hoistv1.ClientInfo{Sdk: "go"}, false))
-}

@@ -177,16 +177,14 @@ func TestCountingApplications_ReportsUsesBeyondTheLimit(t *testing.T) {
 	})
 }
 
-func TestCountingApplications_ReportsAnOlderServerButNotOneThatIsDown(t *testing.T) {
+func TestCountingApplications_ReportsNoGapForAServerThatIsDown(t *testing.T) {
 	dir := t.TempDir()
 	synctest.Test(t, func(t *testing.T) {
 		var c testCluster
-		s, older := c.start(t, filepath.Join(dir, "a")), new(testServer)
+		s := c.start(t, filepath.Join(dir, "a"))
 		defer s.crash()
-		older.HandleQuery(queryTopic, s.directory.serveQuery)
-		c.servers.Store("older", older)
 		c.servers.Store("down", new(testServer))
-		require.Equal(t, []string{"server older runs an older release, which forgets the processes that have ended"}, s.gaps())
+		require.Empty(t, s.gaps())
 	})
 }
 
@@ -219,18 +217,4 @@ func TestCountingApplications_ReportsLostUsesForADay(t *testing.T) {
 			})
 		})
 	}
-}
-
-// An older edge relays a remote caller with the name of its token only.
-func TestCountingApplications_ReportsUnnamedCallersBehindAnOlderEdge(t *testing.T) {
-	s := &testServer{t: t}
-	s.directory = newDirectoryWithTokens(&s.registry, &peers.Local{}, cronToken)
-	relay := func(tokenID string) []string {
-		require.NoError(t, s.registry.Environment(model.Scope{}).Report(Caller{}, &hoistv1.ReportUseRequest{
-			Downstream: []*hoistv1.ClientStatus{{Client: &hoistv1.ClientInfo{Session: "s" + tokenID}, TokenId: tokenID, TokenName: "cron"}},
-		}))
-		return s.gaps()
-	}
-	require.Empty(t, relay(cronToken.ID))
-	require.Equal(t, []string{"less than a day ago, an older server or edge did not report which application used token cron"}, relay(""))
 }

@@ -10,7 +10,7 @@ import (
 	hoistv1 "github.com/hoistflags/hoist/transport/api/hoist/v1"
 )
 
-// tokenRef identifies the token of a client. Older servers and edges report only its name, which several tokens can share.
+// tokenRef identifies the token of a client. A saved list of clients may have only its name, which several tokens can share.
 type tokenRef struct{ id, name string }
 
 func tokenRefOf(s *hoistv1.ClientStatus) tokenRef {

@@ -14,32 +14,6 @@ import (
 	"github.com/hoistflags/hoist/transport/internal/peers"
 )
 
-// An older edge relays the name of a token without its ID.
-func TestCountingApplications_TrustsTokenNameOnlyIfItIsUnique(t *testing.T) {
-	for name, c := range map[string]struct {
-		namesake fsm.Token
-		want     Coverage
-	}{
-		"valid namesake":   {fsm.Token{}, Coverage{Ambiguous: []string{"app"}}},
-		"revoked namesake": {fsm.Token{RevokedAt: 1}, Coverage{Counted: []string{"app"}}},
-	} {
-		t.Run(name, func(t *testing.T) {
-			grant := model.Grant{Kind: model.TokenServer, Name: "app"}
-			c.namesake.ID, c.namesake.Grant = "second", grant
-			registry := new(Registry)
-			d := newDirectoryWithTokens(registry, &peers.Local{}, &fsm.Token{ID: "first", Grant: grant}, &c.namesake)
-			require.NoError(t, registry.Environment(model.Scope{}).Report(Caller{}, &hoistv1.ReportUseRequest{
-				Downstream: []*hoistv1.ClientStatus{
-					{Client: &hoistv1.ClientInfo{Session: "a", Application: "server"}, TokenName: "app", CountsRequests: true},
-					{Client: &hoistv1.ClientInfo{Session: "b", Application: "server"}, TokenName: "app"},
-				},
-			}))
-			applications, _ := d.CountingApplications(t.Context(), model.Scope{}, "checkout")
-			require.Equal(t, map[string]Coverage{"server": c.want}, applications)
-		})
-	}
-}
-
 // The Python SDK reports the exit of a forked child from the parent, in a status that has only the child's session.
 func TestCountingApplications_IgnoresExitsThatAParentReports(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {

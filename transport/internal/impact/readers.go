@@ -73,7 +73,7 @@ func (c *changes) mayBeUnreadable() bool {
 // audience holds the names of the connected clients of each limited kind.
 type audience struct {
 	names map[reader][]string
-	// unreporting are the clients that evaluate locally and report no attributes. SDKs of earlier releases do not identify themselves.
+	// unreporting are the clients that evaluate locally and report no attributes.
 	unreporting []string
 	gaps        []string
 }

@@ -29,7 +29,6 @@ const requestCheckScope = "; the request check sees errors and slowness, " +
 type flagTraffic struct {
 	counting, other []string // the applications that evaluate the flag, by whether they count requests
 	checked         []string // counting, with the tokens that count if some do not
-	ambiguous       []string // counting, with the names that stand for several tokens
 	possible        []string // those that get all flags, and do not report which of them they evaluate
 	starting        []string // those that count requests, and may not have reported their first evaluations yet
 	gaps            []string // why applications or tokens may be missing from these lists
@@ -87,7 +86,7 @@ func (rollouts Rollouts) readTraffic(ctx context.Context, env *fsm.Environment, 
 			continue
 		}
 		t.counting = append(t.counting, name)
-		t.addCounted(&t.checked, name, coverage)
+		addCounted(&t.checked, name, coverage)
 		t.perSecond += float64(max(a.GetEvaluations(), a.GetIndirectEvaluations())) / period.Seconds()
 	}
 	for _, route := range env.Routes() {
@@ -106,21 +105,18 @@ func (rollouts Rollouts) readTraffic(ctx context.Context, env *fsm.Environment, 
 			if len(coverage.Uncounted) > 0 {
 				t.possible = append(t.possible, withTokens(name, coverage.Uncounted))
 			}
-			t.addCounted(&t.starting, name, coverage)
+			addCounted(&t.starting, name, coverage)
 		}
 	}
 	return t
 }
 
-func hasCountingProcess(c clients.Coverage) bool { return len(c.Counted)+len(c.Ambiguous) > 0 }
+func hasCountingProcess(c clients.Coverage) bool { return len(c.Counted) > 0 }
 
-// addCounted adds the part of an application that counts requests to a list, or to t.ambiguous. It names the tokens of that part unless
-// it is the whole application.
-func (t *flagTraffic) addCounted(list *[]string, name string, coverage clients.Coverage) {
-	if len(coverage.Ambiguous) > 0 {
-		t.ambiguous = append(t.ambiguous, withTokens(name, coverage.Ambiguous))
-	}
-	if len(coverage.Uncounted)+len(coverage.Ambiguous) > 0 {
+// addCounted adds the part of an application that counts requests to a list. It names the tokens of that part unless it is
+// the whole application.
+func addCounted(list *[]string, name string, coverage clients.Coverage) {
+	if len(coverage.Uncounted) > 0 {
 		name = withTokens(name, coverage.Counted)
 	}
 	if len(coverage.Counted) > 0 {
@@ -152,7 +148,7 @@ func (rollouts Rollouts) addOverview(
 	_, last := weightRange(r)
 	warnIf(last < model.All, "the last weight is %s, and the completion then jumps to 100 %% without a hold or a check; "+
 		"to check that too, end the steps with 100", sentence.Percent(sentence.PercentOfWeight(int(last))))
-	warnIf(len(t.counting)+len(t.other)+len(t.possible)+len(t.starting)+len(t.ambiguous) == 0,
+	warnIf(len(t.counting)+len(t.other)+len(t.possible)+len(t.starting) == 0,
 		"no application has evaluated %s in %s in the last day; check the key and the environment, "+
 			"unless it was deployed in the last minute", r.Flag, env.Key())
 	warnIf(check == nil && c.Template != "" && t.countsRequests && (!t.pages.areAlone || !checksPages(c.Plan)),
@@ -162,7 +158,7 @@ func (rollouts Rollouts) addOverview(
 	if t.pages.areAlone {
 		remedy = t.pages.advise()
 	}
-	willWait := check != nil && t.countsRequests && len(t.counting)+len(t.starting)+len(t.ambiguous) == 0 && len(t.other) > 0
+	willWait := check != nil && t.countsRequests && len(t.counting)+len(t.starting) == 0 && len(t.other) > 0
 	warnIf(willWait, "no application of %s counts requests, so the rollout will wait; %s, or use other metrics or --no-analysis%s",
 		r.Flag, remedy, warnings.ChangeOptionIn(env))
 	warnIf(check != nil && t.countsRequests && !(willWait && t.pages.areAlone) && len(t.pages.silent) > 0,
@@ -192,7 +188,7 @@ func (rollouts Rollouts) uncheckedWarnings(ctx context.Context, scope model.Scop
 	}
 	t := rollouts.readTraffic(ctx, env, r.Flag)
 	var list problem.List
-	if len(t.unchecked(r.Plan()))+len(t.ambiguous)+len(t.possible) > 0 {
+	if len(t.unchecked(r.Plan()))+len(t.possible) > 0 {
 		warning := problem.New(problem.PartialData, "not all applications are checked: %s", t.describe(r.Plan()))
 		list = append(list, warning.About(model.ObjectRollout, r.ID))
 	}
@@ -290,7 +286,6 @@ func (t flagTraffic) describe(p *model.Plan) string {
 		add(t.checked, "checked")
 		add(t.unchecked(p), "unchecked: no requests are counted")
 	}
-	add(t.ambiguous, "may be unchecked: several tokens have this name; upgrade all servers and edges to distinguish them")
 	add(t.starting, "just connected, counts requests")
 	add(t.possible, "unchecked: may evaluate the flag")
 	return cmp.Or(strings.Join(parts, "; "), "none in the last day")

@@ -1,31 +1,23 @@
 package operations
 
 import (
-	"context"
 	"fmt"
 	"time"
 
 	"github.com/hoistflags/hoist/fsm"
 	"github.com/hoistflags/hoist/fsm/model"
 	"github.com/hoistflags/hoist/fsm/replay/rolloutrule"
-	"github.com/hoistflags/hoist/transport/internal/warnings"
 )
 
 // warnOfPublicEvents names the outcome metrics with which any visitor could decide the rollout of a flag that pages cannot see.
-func (rollouts Rollouts) warnOfPublicEvents(ctx context.Context, env *fsm.Environment, r *model.Rollout) (list []string) {
+func (rollouts Rollouts) warnOfPublicEvents(env *fsm.Environment, r *model.Rollout) (list []string) {
 	if len(r.Compared) == 0 || isClientVisible(env, r.Flag) || !hasClientToken(rollouts.store.State(), env) {
 		return nil
 	}
-	edges := rollouts.edgesHidingOrigins(ctx, model.Scope{Tenant: env.Tenant(), Environment: env.Key()})
 	for _, compared := range r.Compared {
-		switch m := compared.Metric; {
-		case m.Key == rolloutrule.PageErrorsKey:
-		case m.From != rolloutrule.FromServers:
+		if m := compared.Metric; m.Key != rolloutrule.PageErrorsKey && m.From != rolloutrule.FromServers {
 			list = append(list, fmt.Sprintf("metric %s counts the events of client tokens, which are public, so any visitor can decide "+
 				"this rollout; if only servers send %s, define the metric with --from servers before you start", m.Key, m.Event))
-		case len(edges) > 0:
-			list = append(list, fmt.Sprintf("metric %s counts the events of client tokens behind older edges, so any visitor can decide "+
-				"this rollout; upgrade %s", m.Key, warnings.JoinFirst(edges, maxNamedApplications)))
 		}
 	}
 	return list
@@ -42,16 +34,4 @@ func hasClientToken(state *fsm.State, env *fsm.Environment) (found bool) {
 		found = found || t.Kind == model.TokenClient && t.Tenant == env.Tenant() && t.Covers(env.Key()) && !t.RevokedOrExpired(now)
 	})
 	return found
-}
-
-func (rollouts Rollouts) edgesHidingOrigins(ctx context.Context, scope model.Scope) (names []string) {
-	if rollouts.directory == nil {
-		return nil
-	}
-	for _, c := range rollouts.directory.Connected(ctx, scope).Clients {
-		if c.HidesEventOrigins {
-			names = append(names, c.Name())
-		}
-	}
-	return names
 }

@@ -89,7 +89,7 @@ const (
 	BeforeHistory  Code = "before-history"  // the time of a read precedes the retained history
 )
 
-// label returns the prefix of a warning's string. Released clients match these prefixes.
+// label returns the prefix of a warning's string. The prefixes are part of the API.
 func (c Code) label() string {
 	switch c {
 	case UsageUnknown:

@@ -26,8 +26,6 @@ const (
 	sdkInterval = 25 * time.Second
 	// An edge reports a batch before the client that sent it can retry through another edge.
 	edgeInterval = 10 * time.Second
-	// legacyInterval applies to an upstream that accepts only flag keys.
-	legacyInterval = time.Minute
 
 	requestTimeout = 10 * time.Second
 	closeTimeout   = time.Second // for the report in flight, and again for the final report
@@ -67,8 +65,7 @@ type Reporter struct {
 	requestsRejected atomic.Bool   // a rejection of request counts has been logged
 	sendingRequests  chan struct{} // a lock, so that Flush also waits for counts in flight
 
-	marked          atomic.Bool // a progress mark has arrived, so the next two fields are known
-	acceptsReports  atomic.Bool
+	marked          atomic.Bool // a progress mark has arrived, so the next field is known
 	acceptsContexts atomic.Bool
 
 	statusDue chan struct{}
@@ -118,8 +115,8 @@ func (r *Reporter) Counter() *counter.Counter {
 	return &r.counter
 }
 
-// AcceptsReports reports whether the upstream accepts status and usage, as of its last progress mark.
-func (r *Reporter) AcceptsReports() bool { return r != nil && r.acceptsReports.Load() }
+// HasMark reports whether a progress mark has arrived. Until then, there is no position to report.
+func (r *Reporter) HasMark() bool { return r != nil && r.marked.Load() }
 
 // AcceptsContexts reports whether the upstream accepts sampled contexts, as of its last progress mark.
 func (r *Reporter) AcceptsContexts() bool { return r != nil && r.acceptsContexts.Load() }
@@ -192,7 +189,7 @@ func (r *Reporter) Run(ctx context.Context) {
 			err = errors.Join(err, r.sendStatus(last, upstream, true))
 		}
 		// The current upstream may be restarting, and there is no later report.
-		if r.logFailure(err); err == nil || !r.AcceptsReports() || last.Err() != nil {
+		if r.logFailure(err); err == nil || !r.HasMark() || last.Err() != nil {
 			return
 		}
 	}
@@ -213,7 +210,7 @@ type flush struct {
 // Flush sends the pending usage and request counts now, and returns the error of the usage report. It does nothing before the first
 // progress mark, and sends no usage after Run has begun its final report.
 func (r *Reporter) Flush(ctx context.Context) error {
-	if r == nil || !r.marked.Load() {
+	if !r.HasMark() {
 		return nil
 	}
 	r.requests.MarkIdle()
@@ -251,24 +248,13 @@ func (r *Reporter) hasDownstream() bool { return locked(r, &r.downstreamSource) 
 func (r *Reporter) paused() bool { return time.Now().Before(locked(r, &r.pausedUntil)) }
 
 // call sends one request, and pauses reporting if the upstream will reject further requests too.
-func (r *Reporter) call(
-	ctx context.Context, upstream hoistv1connect.SyncServiceClient, m *hoistv1.ReportUseRequest,
-) (accepted bool, err error) {
+func (r *Reporter) call(ctx context.Context, upstream hoistv1connect.SyncServiceClient, m *hoistv1.ReportUseRequest) error {
 	ctx, cancel := context.WithTimeout(ctx, requestTimeout)
 	defer cancel()
-	response, err := upstream.ReportUse(ctx, m)
-	var failed *connect.Error
-	if errors.As(err, &failed) {
-		denied := failed.Code() == connect.CodePermissionDenied
-		pause := denied || failed.Code() == connect.CodeUnimplemented
-		if r.AcceptsReports() {
-			pause = denied && connect.IsWireError(err) // anything else comes from a proxy, and must not stop confirmations
-		}
-		if pause {
-			r.set(func() { r.pausedUntil = time.Now().Add(rejectionPause) })
-		}
+	_, err := upstream.ReportUse(ctx, m)
+	// The denial of a proxy must not stop confirmations.
+	if connect.CodeOf(err) == connect.CodePermissionDenied && connect.IsWireError(err) {
+		r.set(func() { r.pausedUntil = time.Now().Add(rejectionPause) })
 	}
-	return response.GetAccepted(), err
+	return err
 }
-
-var errNotAccepted = errors.New("the report reached a server of an earlier release")

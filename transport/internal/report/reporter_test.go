@@ -178,7 +178,6 @@ func TestReporter_ResendsTheSameBatch(t *testing.T) {
 	}{
 		"response lost":      {errors.New("reset"), []string{"1 true 3", "2 false 4"}},
 		"connection refused": {&net.OpError{Op: "dial", Err: os.ErrInvalid}, []string{"1 false 3", "2 false 4"}},
-		"earlier release":    {nil, []string{"1 false 3", "2 false 4"}},
 		"invalid":            {connect.NewError(connect.CodeInvalidArgument, os.ErrInvalid), []string{"2 false 4"}},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -207,22 +206,6 @@ func TestReporter_FinalReportFailsOver(t *testing.T) {
 		got := s.secondUpstream.takeRequests()
 		require.Equal(t, []string{"1 true 3"}, describeBatches(got))
 		require.True(t, got[0].GetStatus().GetClosing())
-	})
-}
-
-func TestReporter_SendsOnlyKeysToEarlierReleases(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		s := startReporter(t, Config{}, &hoistv1.Progress{})
-		s.requestConfirmationOfRevision(1)
-		for range 30 {
-			s.Counter().Add("f", "on", 1)
-			s.Counter().Unknown("typo", evaluator.NewContext("u"))
-			time.Sleep(time.Minute)
-		}
-		s.close()
-		got := s.firstUpstream.takeRequests()
-		require.Len(t, got, 1)
-		require.True(t, proto.Equal(&reportRequest{Flags: []string{"f"}}, got[0]), got[0])
 	})
 }
 

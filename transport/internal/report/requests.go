@@ -54,10 +54,10 @@ func (r *Reporter) sendRequests(ctx context.Context) {
 		return
 	}
 	if !r.marked.Load() {
-		return // it is not known yet whether the upstream accepts them
+		return
 	}
 	entries := r.requests.Take(r.client.GetApplication())
-	if len(entries) == 0 || !r.AcceptsReports() || r.paused() {
+	if len(entries) == 0 || r.paused() {
 		return
 	}
 	ctx, cancel := context.WithTimeout(ctx, requestTimeout)

@@ -63,7 +63,6 @@ func (s *Stream) Observe(m *hoistv1.FollowResponse, served bool) {
 // that closes its client right after the start sends the right final report.
 func (r *Reporter) Negotiate(m *hoistv1.FollowResponse) {
 	if mark := m.GetProgress(); r != nil && mark != nil {
-		r.acceptsReports.Store(mark.GetAcceptsReports())
 		r.acceptsContexts.Store(mark.GetAcceptsContexts())
 		r.marked.Store(true)
 	}
@@ -71,7 +70,7 @@ func (r *Reporter) Negotiate(m *hoistv1.FollowResponse) {
 
 // ReportStatus sends the status, and that of the clients behind an edge, as soon as possible. It does not block, and calls are coalesced.
 func (r *Reporter) ReportStatus() {
-	if !r.AcceptsReports() {
+	if !r.HasMark() {
 		return
 	}
 	select {
@@ -128,7 +127,7 @@ func (r *Reporter) runStatus(ctx context.Context) {
 // sendStatus sends the status and the clients behind an edge, in as many requests as they need. The edge's own position is read first
 // and sent last. Otherwise a server could count the edge as confirmed before it knows a client that lags.
 func (r *Reporter) sendStatus(ctx context.Context, upstream hoistv1connect.SyncServiceClient, closing bool) error {
-	if !r.AcceptsReports() || r.paused() {
+	if !r.HasMark() || r.paused() {
 		return nil
 	}
 	own := r.status(closing)
@@ -147,10 +146,8 @@ func (r *Reporter) sendStatus(ctx context.Context, upstream hoistv1connect.SyncS
 		if clients, more = clients[n:], n < len(clients); more {
 			m.Status = r.identity()
 		}
-		if ok, err := r.call(ctx, upstream, m); err != nil {
+		if err := r.call(ctx, upstream, m); err != nil {
 			return err
-		} else if !ok {
-			return errNotAccepted
 		}
 	}
 	if accepted != nil {

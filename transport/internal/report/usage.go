@@ -31,22 +31,15 @@ type usageSender struct {
 
 	dueKeys    map[string]bool      // for ReportUseRequest.flags and whole
 	reportedAt map[string]time.Time // the keys that were reported within repeatKeyAfter
-	legacyAt   time.Time            // when keys were last sent to an upstream that accepts nothing else
 }
 
 func newUsageSender(r *Reporter) *usageSender {
-	return &usageSender{Reporter: r, dueKeys: map[string]bool{}, reportedAt: map[string]time.Time{}, legacyAt: time.Now()}
+	return &usageSender{Reporter: r, dueKeys: map[string]bool{}, reportedAt: map[string]time.Time{}}
 }
 
 func (s *usageSender) sendPeriodic(ctx context.Context, upstream hoistv1connect.SyncServiceClient) error {
 	if !s.marked.Load() {
 		return nil // keep the counts until it is known what the upstream accepts
-	}
-	if !s.AcceptsReports() {
-		if time.Since(s.legacyAt) < legacyInterval {
-			return nil
-		}
-		s.legacyAt = time.Now()
 	}
 	return s.send(ctx, upstream, false)
 }
@@ -62,8 +55,8 @@ func (s *usageSender) send(ctx context.Context, upstream hoistv1connect.SyncServ
 		s.markDue(key)
 	}
 	next := s.batches()
-	if !s.AcceptsReports() || s.paused() {
-		for next() != nil { // the upstream takes no counts; only their keys are kept
+	if !s.HasMark() || s.paused() {
+		for next() != nil { // no counts can be sent; only their keys are kept
 		}
 		return s.sendKeys(ctx, upstream)
 	}
@@ -132,12 +125,10 @@ func (s *usageSender) sendBatch(ctx context.Context, upstream hoistv1connect.Syn
 			}
 		}
 	}
-	accepted, err := s.call(ctx, upstream, m)
+	err := s.call(ctx, upstream, m)
 	switch code := connect.CodeOf(err); {
 	case err == nil:
-		if s.markReported(m); !accepted {
-			return errNotAccepted
-		}
+		s.markReported(m)
 		s.batch = nil
 	case s.batch == nil, connectionFailed(err):
 	case code == connect.CodeInvalidArgument:
@@ -159,7 +150,7 @@ func connectionFailed(err error) bool {
 func (s *usageSender) sendKeys(ctx context.Context, upstream hoistv1connect.SyncServiceClient) error {
 	for len(s.dueKeys) > 0 && !s.paused() {
 		m := s.keyRequest(maxKeysPerRequest)
-		if _, err := s.call(ctx, upstream, m); err != nil {
+		if err := s.call(ctx, upstream, m); err != nil {
 			return err
 		}
 		s.markReported(m)
@@ -175,7 +166,7 @@ func (s *usageSender) markDue(key string) {
 
 func (s *usageSender) keyRequest(limit int) *hoistv1.ReportUseRequest {
 	m := &hoistv1.ReportUseRequest{Whole: s.dueKeys[wholeKey]}
-	if s.AcceptsReports() {
+	if s.HasMark() {
 		m.Status = s.identity()
 	}
 	for key := range s.dueKeys {

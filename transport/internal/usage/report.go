@@ -99,8 +99,7 @@ func printable(text string, limit int) string {
 	return text
 }
 
-// Uncounted returns the usage of a subscriber of an earlier release, which reports only which flags it evaluated and whether it read all of
-// them.
+// Uncounted returns the usage of a subscriber that reports only which flags it evaluated and whether it read all of them.
 func Uncounted(application string, flags []string, whole bool) *hoistv1.ApplicationUsage {
 	u := &hoistv1.ApplicationUsage{Application: application}
 	for _, key := range flags {

@@ -107,14 +107,12 @@ type RestoreBackupRequest struct {
 	// The next bytes of the file, at most 512 KiB.
 	Part []byte `protobuf:"bytes,1,opt,name=part,proto3" json:"part,omitempty"`
 	// Flags that are killed stay killed, and rollouts that were aborted or rolled back since the
-	// backup are aborted. Like freeze, it applies if any message of the stream sets it. Servers that
-	// do not support cluster version 5 ignore both.
+	// backup are aborted. Like freeze, it applies if any message of the stream sets it.
 	KeepKills bool `protobuf:"varint,2,opt,name=keep_kills,json=keepKills,proto3" json:"keep_kills,omitempty"`
 	// The restored cluster is frozen until an operator unfreezes it, so overdue work waits.
 	Freeze bool `protobuf:"varint,3,opt,name=freeze,proto3" json:"freeze,omitempty"`
 	// Includes keep_kills. Disables, reverts by guards, pauses, freezes and token revocations are
-	// kept too, and no scheduled launch runs that has run or was stopped since. Servers that do not support cluster
-	// version 6 ignore it.
+	// kept too, and no scheduled launch runs that has run or was stopped since.
 	KeepMitigations bool `protobuf:"varint,4,opt,name=keep_mitigations,json=keepMitigations,proto3" json:"keep_mitigations,omitempty"`
 	unknownFields   protoimpl.UnknownFields
 	sizeCache       protoimpl.SizeCache

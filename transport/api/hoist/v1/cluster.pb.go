@@ -110,7 +110,7 @@ type ClusterStatusResponse struct {
 	SampledExperiments uint32 `protobuf:"varint,41,opt,name=sampled_experiments,json=sampledExperiments,proto3" json:"sampled_experiments,omitempty"`
 	// When the cluster was last restored or recovered, in Unix milliseconds; 0 if it never was.
 	RestoredAtMs int64 `protobuf:"varint,50,opt,name=restored_at_ms,json=restoredAtMs,proto3" json:"restored_at_ms,omitempty"`
-	// This server's part of the production checklist. Earlier releases do not report it.
+	// This server's part of the production checklist.
 	Setup *ServerSetup `protobuf:"bytes,51,opt,name=setup,proto3" json:"setup,omitempty"`
 	// Why this server's last snapshot was rejected. Empty if it was not rejected.
 	SnapshotError string `protobuf:"bytes,70,opt,name=snapshot_error,json=snapshotError,proto3" json:"snapshot_error,omitempty"`

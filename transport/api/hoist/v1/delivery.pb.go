@@ -40,7 +40,7 @@ type Client struct {
 	// sync (SDKs and edges), flagd or unleash for local evaluation; ofrep, connect or flagd-rpc for remote evaluation. In the
 	// response of Wait, proxy stands for a proxy of a route.
 	Protocol string `protobuf:"bytes,9,opt,name=protocol,proto3" json:"protocol,omitempty"`
-	// The newest definition format that a sync client reads; 0 for the first release and for other protocols.
+	// The newest definition format that a sync client reads; 0 for other protocols.
 	SchemaVersion uint32 `protobuf:"varint,10,opt,name=schema_version,json=schemaVersion,proto3" json:"schema_version,omitempty"`
 	// The instance of the edge to which the client is connected; empty if it is connected to a server.
 	Via       string `protobuf:"bytes,11,opt,name=via,proto3" json:"via,omitempty"`

@@ -143,7 +143,7 @@ type EnvironmentPolicy struct {
 	TemporaryOwner bool `protobuf:"varint,6,opt,name=temporary_owner,json=temporaryOwner,proto3" json:"temporary_owner,omitempty"`
 	// What starting a rollout or an experiment requires: "direct" (the default), "approval" (a change request), or "templates" (a change
 	// request, except for a rollout with the unchanged plan of a template). Later releases may add
-	// values. Empty from a server that does not have the setting, which behaves as "direct".
+	// values.
 	Rollouts string `protobuf:"bytes,7,opt,name=rollouts,proto3" json:"rollouts,omitempty"`
 	// The duration of the guard of writes that specify none, such as 15m. Empty or "off": they are not guarded.
 	Guard string `protobuf:"bytes,30,opt,name=guard,proto3" json:"guard,omitempty"`

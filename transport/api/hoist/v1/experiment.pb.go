@@ -830,9 +830,10 @@ func (x *RejectedEvents) GetNearest() string {
 // ExperimentSplit is the sample ratio mismatch test: it compares the users in each arm with the
 // configured weights.
 type ExperimentSplit struct {
-	state    protoimpl.MessageState `protogen:"open.v1"`
-	People   []uint32               `protobuf:"varint,1,rep,packed,name=people,proto3" json:"people,omitempty"`
-	Expected []float64              `protobuf:"fixed64,2,rep,packed,name=expected,proto3" json:"expected,omitempty"`
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The number of users in each arm.
+	People   []uint32  `protobuf:"varint,1,rep,packed,name=people,proto3" json:"people,omitempty"`
+	Expected []float64 `protobuf:"fixed64,2,rep,packed,name=expected,proto3" json:"expected,omitempty"`
 	// An always-valid p-value. A value below 0.001 indicates a mismatch.
 	PValue        float64 `protobuf:"fixed64,3,opt,name=p_value,json=pValue,proto3" json:"p_value,omitempty"`
 	Wrong         bool    `protobuf:"varint,4,opt,name=wrong,proto3" json:"wrong,omitempty"`

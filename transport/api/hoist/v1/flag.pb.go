@@ -2679,7 +2679,7 @@ type StaleResponse struct {
 	ReadWhole bool `protobuf:"varint,2,opt,name=read_whole,json=readWhole,proto3" json:"read_whole,omitempty"`
 	// Why some flags without evaluations are not reported as unused.
 	Warnings []string `protobuf:"bytes,3,rep,name=warnings,proto3" json:"warnings,omitempty"`
-	// The days that the counts cover: `days`, up to 30. It is 0 if the server is of an earlier release, which computes no verdicts.
+	// The days that the counts cover: `days`, up to 30.
 	CountedDays   int32     `protobuf:"varint,4,opt,name=counted_days,json=countedDays,proto3" json:"counted_days,omitempty"`
 	Position      *Position `protobuf:"bytes,15,opt,name=position,proto3" json:"position,omitempty"`
 	unknownFields protoimpl.UnknownFields

@@ -1486,14 +1486,15 @@ type RolloutEvent struct {
 	Revision uint64                 `protobuf:"varint,2,opt,name=revision,proto3" json:"revision,omitempty"`
 	At       *timestamppb.Timestamp `protobuf:"bytes,3,opt,name=at,proto3" json:"at,omitempty"`
 	Kind     string                 `protobuf:"bytes,4,opt,name=kind,proto3" json:"kind,omitempty"`
-	Move     string                 `protobuf:"bytes,5,opt,name=move,proto3" json:"move,omitempty"`
-	Actor    *Actor                 `protobuf:"bytes,6,opt,name=actor,proto3" json:"actor,omitempty"`
-	Attempt  int32                  `protobuf:"varint,7,opt,name=attempt,proto3" json:"attempt,omitempty"`
-	From     int32                  `protobuf:"varint,8,opt,name=from,proto3" json:"from,omitempty"`
-	Step     int32                  `protobuf:"varint,9,opt,name=step,proto3" json:"step,omitempty"`
-	Weight   float64                `protobuf:"fixed64,10,opt,name=weight,proto3" json:"weight,omitempty"`
-	Phase    string                 `protobuf:"bytes,11,opt,name=phase,proto3" json:"phase,omitempty"`
-	Reason   string                 `protobuf:"bytes,12,opt,name=reason,proto3" json:"reason,omitempty"`
+	// The action that caused the event. "land" completes a rollout.
+	Move    string  `protobuf:"bytes,5,opt,name=move,proto3" json:"move,omitempty"`
+	Actor   *Actor  `protobuf:"bytes,6,opt,name=actor,proto3" json:"actor,omitempty"`
+	Attempt int32   `protobuf:"varint,7,opt,name=attempt,proto3" json:"attempt,omitempty"`
+	From    int32   `protobuf:"varint,8,opt,name=from,proto3" json:"from,omitempty"`
+	Step    int32   `protobuf:"varint,9,opt,name=step,proto3" json:"step,omitempty"`
+	Weight  float64 `protobuf:"fixed64,10,opt,name=weight,proto3" json:"weight,omitempty"`
+	Phase   string  `protobuf:"bytes,11,opt,name=phase,proto3" json:"phase,omitempty"`
+	Reason  string  `protobuf:"bytes,12,opt,name=reason,proto3" json:"reason,omitempty"`
 	// The controller's decision rule, D1 to D11.
 	Rule     string             `protobuf:"bytes,13,opt,name=rule,proto3" json:"rule,omitempty"`
 	Why      string             `protobuf:"bytes,14,opt,name=why,proto3" json:"why,omitempty"`

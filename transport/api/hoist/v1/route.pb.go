@@ -1133,7 +1133,7 @@ func (x *RouteReport) GetOutput() *RouteOutput {
 type ReportRoutesResponse struct {
 	state  protoimpl.MessageState `protogen:"open.v1"`
 	Routes []*Route               `protobuf:"bytes,1,rep,name=routes,proto3" json:"routes,omitempty"`
-	// Reports may set has_target, which needs cluster version 8.
+	// Reports may set has_target.
 	AcceptsTargets bool      `protobuf:"varint,2,opt,name=accepts_targets,json=acceptsTargets,proto3" json:"accepts_targets,omitempty"`
 	Position       *Position `protobuf:"bytes,15,opt,name=position,proto3" json:"position,omitempty"`
 	unknownFields  protoimpl.UnknownFields

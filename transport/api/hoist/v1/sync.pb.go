@@ -411,8 +411,7 @@ func (x *RequestGroup) GetAbandoned() uint32 {
 
 type ReportUseResponse struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// The receiver processed `status`, `usage` and `downstream`. Earlier releases ignore them and leave this false, and a load balancer
-	// may route a report to one during an upgrade. The sender then keeps the batch.
+	// The receiver processed `status`, `usage` and `downstream`.
 	Accepted      bool `protobuf:"varint,1,opt,name=accepted,proto3" json:"accepted,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -586,7 +585,7 @@ type ClientStatus struct {
 	CannotConfirm bool `protobuf:"varint,12,opt,name=cannot_confirm,json=cannotConfirm,proto3" json:"cannot_confirm,omitempty"`
 	// The client authenticated with a client token, so it counts against the limits for those.
 	ClientToken bool `protobuf:"varint,13,opt,name=client_token,json=clientToken,proto3" json:"client_token,omitempty"`
-	// The client's network address, and the name and ID of its token, as the edge saw them. Older edges omit the ID.
+	// The client's network address, and the name and ID of its token, as the edge saw them.
 	Address   string `protobuf:"bytes,14,opt,name=address,proto3" json:"address,omitempty"`
 	TokenName string `protobuf:"bytes,15,opt,name=token_name,json=tokenName,proto3" json:"token_name,omitempty"`
 	TokenId   string `protobuf:"bytes,24,opt,name=token_id,json=tokenId,proto3" json:"token_id,omitempty"`
@@ -1245,7 +1244,7 @@ type FollowRequest struct {
 	// The newest definition format that the subscriber supports, identified by the state version that
 	// introduced it. A flag that needs a newer format is sent as a record without a body, unless it
 	// serves one result to all users: killed and disabled flags are converted to a supported format.
-	// 0 denotes a subscriber of the first release, to which such flags appear not to exist.
+	// 0 is read as 1.
 	Form uint32 `protobuf:"varint,5,opt,name=form,proto3" json:"form,omitempty"`
 	// The subscriber supports Difference.member_edits. Otherwise it receives the whole segment
 	// whenever a key is added or removed.
@@ -1258,8 +1257,7 @@ type FollowRequest struct {
 	LastChange *LastChange `protobuf:"bytes,7,opt,name=last_change,json=lastChange,proto3" json:"last_change,omitempty"`
 	// Set if the subscriber sends ClientStatus and responds to ConfirmRequest. Absent if its reporting is turned off.
 	Client *ClientInfo `protobuf:"bytes,8,opt,name=client,proto3" json:"client,omitempty"`
-	// The server ends the stream with GoAway after about a second, so that a proxy that buffers responses delivers it. Earlier releases
-	// ignore this field.
+	// The server ends the stream with GoAway after about a second, so that a proxy that buffers responses delivers it.
 	Poll bool `protobuf:"varint,9,opt,name=poll,proto3" json:"poll,omitempty"`
 	// The subscriber wants the owners of flags, to serve scoped tokens as an edge. It gets them only if its token may follow tokens.
 	Owners bool `protobuf:"varint,10,opt,name=owners,proto3" json:"owners,omitempty"`
@@ -2104,7 +2102,7 @@ type Progress struct {
 	Revision uint64                 `protobuf:"varint,2,opt,name=revision,proto3" json:"revision,omitempty"`
 	// Milliseconds since the server last confirmed that it was current.
 	AgeMs int64 `protobuf:"varint,3,opt,name=age_ms,json=ageMs,proto3" json:"age_ms,omitempty"`
-	// The server accepts ReportUseRequest.status, usage and downstream.
+	// Always true. Subscribers of the previous release send ReportUseRequest.status, usage and downstream only if it is set.
 	AcceptsReports bool `protobuf:"varint,4,opt,name=accepts_reports,json=acceptsReports,proto3" json:"accepts_reports,omitempty"`
 	// The server keeps recent contexts for the impact preview, and accepts ApplicationUsage.sampled_contexts.
 	AcceptsContexts bool `protobuf:"varint,5,opt,name=accepts_contexts,json=acceptsContexts,proto3" json:"accepts_contexts,omitempty"`
@@ -2187,7 +2185,7 @@ func (x *Progress) GetOwners() bool {
 }
 
 // ConfirmRequest asks a subscriber to report its status at once. If it does not serve `revision` yet, it also reports each later
-// position on this stream until it does. An edge passes the request on to its own subscribers. Earlier releases ignore the frame.
+// position on this stream until it does. An edge passes the request on to its own subscribers.
 type ConfirmRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// The revision that a caller is waiting for; 0 asks only for the current position.

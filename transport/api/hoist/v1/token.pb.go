@@ -1376,8 +1376,8 @@ type FollowTokensResponse struct {
 	// the leader first sends them with revision 0, which replaces any later revision.
 	Epoch    string `protobuf:"bytes,4,opt,name=epoch,proto3" json:"epoch,omitempty"`
 	Revision uint64 `protobuf:"varint,5,opt,name=revision,proto3" json:"revision,omitempty"`
-	// The scoped server and client tokens, encoded like `tokens`. They are listed apart so that an edge of an earlier release, which
-	// would ignore their scope, does not know them. Revoked server tokens are included, because cache files may have been written with them.
+	// The scoped server and client tokens, encoded like `tokens`. Revoked server tokens are included, because
+	// cache files may have been written with them.
 	ScopedTokens  [][]byte `protobuf:"bytes,6,rep,name=scoped_tokens,json=scopedTokens,proto3" json:"scoped_tokens,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache

@@ -363,7 +363,7 @@ type FlagUsage struct {
 	// `evaluations` by variant. The empty name stands for results without a variant: configs, code defaults, errors and archived flags.
 	Variants map[string]uint64 `protobuf:"bytes,3,rep,name=variants,proto3" json:"variants,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"varint,2,opt,name=value"`
 	// The last use, direct or through a dependent flag. Absent if there was none in the window. It can be set although both counts are 0,
-	// because SDKs of earlier releases report keys without counts.
+	// because a client can report keys without counts.
 	LastUsed *timestamppb.Timestamp `protobuf:"bytes,4,opt,name=last_used,json=lastUsed,proto3" json:"last_used,omitempty"`
 	// Evaluations of the flags in `through`. Not each of them reached this flag.
 	IndirectEvaluations uint64 `protobuf:"varint,5,opt,name=indirect_evaluations,json=indirectEvaluations,proto3" json:"indirect_evaluations,omitempty"`
@@ -468,7 +468,7 @@ type FlagUser struct {
 	LastUsed            *timestamppb.Timestamp `protobuf:"bytes,5,opt,name=last_used,json=lastUsed,proto3" json:"last_used,omitempty"`
 	IndirectEvaluations uint64                 `protobuf:"varint,6,opt,name=indirect_evaluations,json=indirectEvaluations,proto3" json:"indirect_evaluations,omitempty"`
 	Through             []string               `protobuf:"bytes,7,rep,name=through,proto3" json:"through,omitempty"`
-	// The application reported a use without a count, as SDKs and edges of earlier releases do.
+	// The application reported a use without a count.
 	Uncounted bool `protobuf:"varint,8,opt,name=uncounted,proto3" json:"uncounted,omitempty"`
 	// Pages with the browser SDK's option reportErrors have read the flag.
 	ReportsErrors bool `protobuf:"varint,110,opt,name=reports_errors,json=reportsErrors,proto3" json:"reports_errors,omitempty"`

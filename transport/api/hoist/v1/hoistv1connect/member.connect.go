@@ -43,8 +43,7 @@ const (
 type MemberServiceClient interface {
 	// Lists the users of the tenant, sorted by name.
 	List(context.Context, *v1.ListTenantMembersRequest) (*v1.ListTenantMembersResponse, error)
-	// Revokes a user's admin and break-glass tokens with their sessions, in one write. Requires
-	// cluster version 4.
+	// Revokes a user's admin and break-glass tokens with their sessions, in one write.
 	Offboard(context.Context, *v1.OffboardMemberRequest) (*v1.OffboardMemberResponse, error)
 }
 
@@ -102,8 +101,7 @@ func (c *memberServiceClient) Offboard(ctx context.Context, req *v1.OffboardMemb
 type MemberServiceHandler interface {
 	// Lists the users of the tenant, sorted by name.
 	List(context.Context, *v1.ListTenantMembersRequest) (*v1.ListTenantMembersResponse, error)
-	// Revokes a user's admin and break-glass tokens with their sessions, in one write. Requires
-	// cluster version 4.
+	// Revokes a user's admin and break-glass tokens with their sessions, in one write.
 	Offboard(context.Context, *v1.OffboardMemberRequest) (*v1.OffboardMemberResponse, error)
 }
 

@@ -48,7 +48,7 @@ type SyncServiceClient interface {
 	// ReportUse records a subscriber's position and which flags it has evaluated. It is idempotent.
 	//
 	// A subscriber sends `status` after the first progress mark of each stream, every 20 to 25 s, on a ConfirmRequest, and when it
-	// exits. It does not acknowledge every change. Unless Progress.accepts_reports is set, it sends only `flags` and `whole`.
+	// exits. It does not acknowledge every change.
 	ReportUse(context.Context, *v1.ReportUseRequest) (*v1.ReportUseResponse, error)
 }
 
@@ -107,7 +107,7 @@ type SyncServiceHandler interface {
 	// ReportUse records a subscriber's position and which flags it has evaluated. It is idempotent.
 	//
 	// A subscriber sends `status` after the first progress mark of each stream, every 20 to 25 s, on a ConfirmRequest, and when it
-	// exits. It does not acknowledge every change. Unless Progress.accepts_reports is set, it sends only `flags` and `whole`.
+	// exits. It does not acknowledge every change.
 	ReportUse(context.Context, *v1.ReportUseRequest) (*v1.ReportUseResponse, error)
 }
 

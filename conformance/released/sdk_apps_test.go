@@ -31,7 +31,7 @@ var sdkApps = map[string]sdkApp{
 	"python": externalApp(os.Getenv("HOIST_PYTHON"), sdkPath("python/tests/released.py")),
 }
 
-func sdkPath(path string) string { return filepath.Join("..", "..", "transport", "client", path) }
+func sdkPath(path string) string { return filepath.Join("..", "..", "sdk", path) }
 
 func externalApp(interpreter, script string) sdkApp {
 	return func(ctx context.Context, call sdkAppArgs, stdout, stderr io.Writer) error {

@@ -15,7 +15,6 @@ import (
 )
 
 // In a backup, the archives follow the state as a compressed tar file inside a skippable zstd frame (RFC 8878, section 3.1.2).
-// Releases that do not know them skip the frame, so they can still restore the state.
 const (
 	skippableMagic  = 0x184D2A50
 	skippableHeader = 8 // the magic and the size, both little endian

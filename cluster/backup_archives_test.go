@@ -108,8 +108,8 @@ func TestRestore_BringsArchivesToEveryServer_Long(t *testing.T) {
 	}
 }
 
-// Earlier releases decompress everything after the manifest and load it as the state.
-func TestBackup_ArchivesAreInvisibleToEarlierReleases(t *testing.T) {
+// Decompressing everything after the manifest yields only the state.
+func TestBackup_ArchivesAreInASkippableFrame(t *testing.T) {
 	source, store := openNode(t, cluster.Config{})
 	writeAuditEvents(t, source, 10)
 	m, file, err := source.Backup()

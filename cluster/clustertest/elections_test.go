@@ -229,7 +229,7 @@ func TestElections_FirstLeaderNeedsNoTimeout(t *testing.T) {
 	}
 }
 
-// An older release is never a witness, and its writes give up before the timeouts of the others expire.
+// A server with short timeouts campaigns without evidence, and its writes give up before the timeouts of the others expire.
 func TestElections_WitnessVotesForServerWithShortTimeouts(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var first sync.Once

@@ -139,8 +139,7 @@ groups:
         expr: |-
           max by (namespace, job) (hoist_cluster_voters)
           unless on (namespace, job) (time() - hoist_backup_last_success_timestamp_seconds < 2 * hoist_backup_interval_seconds)
-          unless on (namespace, job) (time() - hoist_backup_last_success_timestamp_seconds < 2 * 86400 unless hoist_backup_interval_seconds)
-        for: 1h # the last line is for releases that do not report their interval
+        for: 1h
         labels: {severity: warning}
         annotations:
           summary: "no server of {{ $labels.job }} has a recent backup"

@@ -323,14 +323,12 @@ tests:
       - {series: 'hoist_cluster_voters{instance="a:7700",job="hoist"}', values: '3x300'}
       - {series: 'hoist_cluster_voters{instance="a:7700",job="hoist-stopped"}', values: '3x300'}
       - {series: 'hoist_cluster_voters{instance="a:7700",job="hoist-unscheduled"}', values: '3x300'}
-      - {series: 'hoist_cluster_voters{instance="a:7700",job="hoist-older-release"}', values: '3x300'}
       - {series: 'hoist_backup_last_success_timestamp_seconds{instance="a:7700",job="hoist"}', values: '0x300'}
       - {series: 'hoist_backup_interval_seconds{instance="a:7700",job="hoist"}', values: '3600x300'}
       - {series: 'hoist_backup_last_success_timestamp_seconds{instance="b:7700",job="hoist"}', values: '0+60x300'}
       - {series: 'hoist_backup_interval_seconds{instance="b:7700",job="hoist"}', values: '3600x300'}
       - {series: 'hoist_backup_last_success_timestamp_seconds{instance="a:7700",job="hoist-stopped"}', values: '0x300'}
       - {series: 'hoist_backup_interval_seconds{instance="a:7700",job="hoist-stopped"}', values: '3600x300'}
-      - {series: 'hoist_backup_last_success_timestamp_seconds{instance="a:7700",job="hoist-older-release"}', values: '0x300'}
       - {series: 'hoist_backup_archives_incomplete{instance="a:7700",job="hoist"}', values: '0x300'}
       - {series: 'hoist_backup_archives_incomplete{instance="b:7700",job="hoist"}', values: '1x300'}
     alert_rule_test:

@@ -301,13 +301,11 @@ func (k *Keyring) replace(next keyringState) {
 	close(old.replaced)
 }
 
-// cachedToken is a token in the cache file. The digest of a scoped SDK key is in ScopedDigest. After a downgrade, an earlier release would
-// ignore the scope; it finds no digest instead, and rejects the token.
+// cachedToken is a token in the cache file. The digest of a scoped SDK key is in ScopedDigest.
 type cachedToken struct {
 	fsm.Token
 	ScopedDigest string `json:"scopedDigest,omitempty"`
-	// Position is set in one additional entry, which is not a token. The file remains a list, so that an earlier release can read it. That
-	// release finds no digest in the entry, and accepts no token for it.
+	// Position is set in one additional entry, which is not a token.
 	Position *cachedPosition `json:"position,omitempty"`
 }
 

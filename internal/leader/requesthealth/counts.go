@@ -101,7 +101,7 @@ func (g *ByGroup) sum() *Tally {
 type Counts struct {
 	Candidate     ByGroup `json:"candidate"`
 	Stable        Tally   `json:"stable"`
-	StableGroups  ByGroup `json:"stableGroups,omitzero"`  // the requests of Stable, unless an older server has received them
+	StableGroups  ByGroup `json:"stableGroups,omitzero"`  // the requests of Stable, by group
 	WithoutKey    uint64  `json:"withoutKey"`             // requests that the split could not assign
 	StableKeyless Tally   `json:"stableKeyless,omitzero"` // their results, which are part of the reference for 100 %
 }
@@ -159,8 +159,7 @@ type Periods struct {
 
 	IsRising bool `json:"isRising,omitzero"` // a request with the candidate was reported within maxPause
 
-	// The ages of the newest reports of a hanging request with the candidate, and of any response. They are 0 without such a report, or
-	// if an older server has received it.
+	// The ages of the newest reports of a hanging request with the candidate, and of any response. They are 0 without such a report.
 	HangingAgeMs  int64 `json:"hangingAgeMs,omitzero"`
 	ResponseAgeMs int64 `json:"responseAgeMs,omitzero"`
 }

@@ -26,13 +26,13 @@ const CLOCK_SLACK_MS = 5000;
 /** The fields that precede the records, in all releases. */
 interface Header {
   owner: string;
-  /** A hash of the token, if the token selects the tenant but not the environment. Missing in files of released versions. */
+  /** A hash of the token, if the token selects the tenant but not the environment. Missing in files of earlier releases. */
   tokenHash?: string | undefined;
   form: number;
   epoch: string;
   revision: number;
   changed: number;
-  /** Missing in files of released versions. */
+  /** Missing in files of earlier releases. */
   changedAt?: number;
   /** Milliseconds since 1970. */
   knownAt: number;

@@ -84,7 +84,7 @@ func (rollouts Rollouts) List(caller auth.Caller, r *hoistv1.ListRolloutsRequest
 	return out, nil
 }
 
-// MovePartialAbort is an abort with a percentage. With its own name, an older server rejects it instead of aborting for all users.
+// MovePartialAbort is an abort with a percentage.
 const MovePartialAbort = "abort-to"
 
 // Move performs an operator action such as pause, promote or abort. fsm checks that the current phase permits it. The reason is also the

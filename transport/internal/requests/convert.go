@@ -6,7 +6,7 @@ import (
 	hoistv1 "github.com/hoistflags/hoist/transport/api/hoist/v1"
 )
 
-// countsOf converts an entry that Check has accepted. For a rollout from before version 10, it fills only what an older leader reads.
+// countsOf converts an entry that Check has accepted. For a rollout from before version 10, it fills only what its rules read.
 func countsOf(entry *hoistv1.RequestCounts, r *model.Rollout) (c requesthealth.Counts, others requesthealth.Others) {
 	isCandidate, hasNewRules := entry.GetVariant() == r.Candidate, !requesthealth.BeganBeforeVersion10(r)
 	var groups, keyless requesthealth.ByGroup

@@ -7,8 +7,7 @@ import (
 	"sync"
 )
 
-// A kindBulk record that is named after a flag has the applications whose pages read that flag and report their errors. Earlier releases
-// keep such a record, and ignore it.
+// A kindBulk record that is named after a flag has the applications whose pages read that flag and report their errors.
 
 func errorReportsKey(flag string) recordKey { return recordKey{kind: kindBulk, name: flag} }
 

@@ -212,7 +212,7 @@ func (a *App) GuardNextStep(g *hoistv1.Guard) string {
 	return failure.Step(g.GetNextCommand()+a.Target.Options, g.GetNextPurpose())
 }
 
-// GuardOutcome returns the outcome of a guard in words, or its status if the server sends no outcome.
+// GuardOutcome returns the outcome of a guard in words, or its status if it has no outcome.
 func GuardOutcome(g *hoistv1.Guard) string {
 	return cmp.Or(sentence.OutcomeWords(g.GetOutcome()), output.StatusWords(g.GetStatus()))
 }

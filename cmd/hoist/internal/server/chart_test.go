@@ -132,7 +132,7 @@ tls: {clientSecret: probe}
 	env, container := pod.expandVariables(t, "::1"), pod.Spec.Containers[0]
 	require.Subset(t, env, map[string]string{"HOIST_SERVER__NODE_NAME": "eu-flags-hoist-0", "HOIST_SERVER__PEER": "[::1]:7701",
 		"AWS_ACCOUNT_ID": "111122223333", "HOIST_CERT_FILE": "/etc/hoist/client/tls.crt"})
-	require.NotContains(t, env, "HOIST_SERVER__DRAIN_TIME", "earlier releases reject the variable")
+	require.NotContains(t, env, "HOIST_SERVER__DRAIN_TIME", "it is not configured")
 	require.NotContains(t, env, "HOIST_SERVER__SECRETS_KEY_FILE", "likewise")
 	require.Len(t, container.EnvFrom, 1)
 	require.Equal(t, "7700", pod.Metadata.Annotations["prometheus.io/port"])

@@ -105,7 +105,6 @@ func auditListCommand(a *command.App) *cobra.Command {
 					return err
 				}
 			}
-			noteOlderServer(a, response)
 			slices.Reverse(response.Rows) // the server returns a page in log order
 			v := output.View{
 				Message: response,
@@ -133,13 +132,6 @@ func auditListCommand(a *command.App) *cobra.Command {
 	c.Flags().Int32Var(&limit, "limit", 50, "maximum number of events, 1 to 1000")
 	c.Flags().Uint64Var(&before, "before", 0, "only events before this sequence number, to fetch the next page")
 	return a.Printing(a.Remote(c), output.ListFormats...)
-}
-
-// noteOlderServer prints a note if the server has ignored the options for evidence and releases.
-func noteOlderServer(a *command.App, response *hoistv1.ListAuditResponse) {
-	if rows := response.GetRows(); len(rows) > 0 && rows[0].GetEvidence() == nil {
-		a.Notef("note: until this server is upgraded, the list has no changes, and --flag includes no rollouts or experiments")
-	}
 }
 
 // auditReason returns the reason of an event. For the write of a change request or a rollout it adds the author and the approvers, because

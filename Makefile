@@ -136,7 +136,7 @@ explore: ## Run the property tests with new seeds: DURATION=20m, or one round ag
 .PHONY: sim-combinations
 sim-combinations: ## Run random sequences of commands and check what users are served: DURATION=20m, or one case again with SEED=7 DURATION=0
 	HOIST_COMBINATIONS_SEED=$(SEED) HOIST_COMBINATIONS_DURATION=$(DURATION) $(PLAIN_TEST) -count=1 -timeout 0 ./rollout -run '^TestCombinations_KeepInvariants_Long$$' -v
-	HOIST_COMBINATIONS_SEED=$(SEED) HOIST_COMBINATIONS_DURATION=$(DURATION) HOIST_COMBINATIONS_VERSION=$(STATE_VERSION) \
+	HOIST_COMBINATIONS_SEED=$(SEED) HOIST_COMBINATIONS_DURATION=$(DURATION) \
 		$(PLAIN_TEST) -count=1 -timeout 0 ./cmd/hoist/internal/server -run '^TestClosedLoop_KeepsSafetyAndProgress_Long$$' -v
 
 # One seed is a cluster of its own, broken for $(ROUNDS) rounds of ten virtual seconds; 72 seeds of 30 rounds are 6 hours.

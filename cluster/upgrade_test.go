@@ -4,6 +4,8 @@ import (
 	"testing"
 
 	"github.com/stretchr/testify/require"
+
+	"github.com/hoistflags/hoist/fsm"
 )
 
 // The first server reports the status.
@@ -18,4 +20,9 @@ func TestCompareReleases(t *testing.T) {
 	} {
 		require.Equal(t, want, compareReleases(6, []string{"a", "b", "c"}, supported).Description())
 	}
+}
+
+func TestOutdatedServers_NamesOnlyThoseThatResponded(t *testing.T) {
+	supported := []versionRange{{1, fsm.StateVersion}, {1, fsm.OldestLiveVersion}, {1, fsm.OldestLiveVersion - 1}, {}}
+	require.Equal(t, []string{"old"}, outdatedServers([]string{"new", "previous", "old", "silent"}, supported))
 }

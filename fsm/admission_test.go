@@ -32,15 +32,6 @@ func TestProposalFits_NamesTheOversizedCommand(t *testing.T) {
 	require.Contains(t, e.Target, "checkout")
 }
 
-func TestAdmit_BaselinesNeedStateVersion7(t *testing.T) {
-	n := nodeOfVersion(t, 6)
-	p := n.proposalFromAnn(fsm.SetEnabled{Scope: dev, Key: "a"})
-	p.Baselines = map[string]model.Measurement{"errors": {}}
-	require.ErrorContains(t, n.store.State().Admit(p), "it needs cluster version 7")
-	n.raiseStateVersion(7)
-	require.NoError(t, n.store.State().Admit(p))
-}
-
 func TestCheck_ValidatesTheKeysOfTheScope(t *testing.T) {
 	for field, scope := range map[string]model.Scope{
 		"/tenant":      {Tenant: "not a key", Environment: dev.Environment},

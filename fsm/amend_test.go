@@ -20,15 +20,13 @@ func nodeOfVersion(t *testing.T, version int) *node {
 }
 
 // The snapshot's hash would differ if the amendment stored anything that its state version lacks.
-func TestAmend_KeepsKillOfDeletedFlagInEveryVersion(t *testing.T) {
-	for version := 4; version <= fsm.StateVersion; version++ {
+func TestAmend_KeepsKillOfDeletedFlagInEveryLiveVersion(t *testing.T) {
+	for version := fsm.OldestLiveVersion; version <= fsm.StateVersion; version++ {
 		n := nodeOfVersion(t, version)
 		backup := n.store.State()
 		n.mustApply(fsm.Kill{Scope: dev, Key: "a"})
-		if version > 5 {
-			editor := n.createToken("editor", model.Grant{Kind: model.TokenAdmin, Role: model.RoleEditor, Owner: "ann"})
-			require.NoError(t, n.apply(n.proposalFrom(editor, fsm.DeleteFlag{Scope: dev, Key: "a"})).Err)
-		}
+		editor := n.createToken("editor", model.Grant{Kind: model.TokenAdmin, Role: model.RoleEditor, Owner: "ann"})
+		require.NoError(t, n.apply(n.proposalFrom(editor, fsm.DeleteFlag{Scope: dev, Key: "a"})).Err)
 		_, result := n.devEnv().KillOf("a")
 		require.Equal(t, "off", result.Variant)
 
@@ -47,15 +45,6 @@ func TestAmend_KeepsKillOfDeletedFlagInEveryVersion(t *testing.T) {
 		require.NoError(t, n.store.Load(&saved))
 		require.Equal(t, "off", n.evaluateForUser1("a").Variant)
 	}
-}
-
-func TestAdmit_NamesVersionThatKillsSeveralFlags(t *testing.T) {
-	n := nodeOfVersion(t, 4)
-	kills := devBatch(fsm.Kill{Scope: dev, Key: "a", Reason: "outage"}, fsm.Kill{Scope: dev, Key: "b", Reason: "outage"})
-	breakGlass := n.createToken("brk", model.Grant{Kind: model.TokenBreakGlass, Owner: "bea"})
-	require.ErrorContains(t, n.store.State().Admit(n.proposalFrom(breakGlass, kills)), "kill one flag at a time")
-	viewer := n.createToken("viewer", model.Grant{Kind: model.TokenAdmin, Role: model.RoleViewer, Owner: "ann"})
-	require.ErrorContains(t, n.store.State().Admit(n.proposalFrom(viewer, kills)), "the token has the role viewer")
 }
 
 // amendAs gives a backup a new epoch and amends it.

@@ -20,14 +20,6 @@ func TestBatch_ReasonOfOneKillDoesNotReplaceTheComment(t *testing.T) {
 	require.Equal(t, "incident 7", n.devEnv().Changes()[0].Notes)
 }
 
-func TestBatch_FromFilesNeedsStateVersion2(t *testing.T) {
-	n := nodeAtOldestVersion(t)
-	require.NoError(t, n.store.State().CheckSupported(fsm.Batch{Scope: dev}))
-	require.ErrorContains(t, n.store.State().CheckSupported(fsm.Batch{Scope: dev, Files: true}), "needs cluster version 2")
-	n.raiseStateVersion(2)
-	require.NoError(t, n.store.State().CheckSupported(fsm.Batch{Scope: dev, Files: true}))
-}
-
 func TestBatch_HoldsAtMost100000Commands(t *testing.T) {
 	commands := slices.Repeat([]fsm.Command{fsm.Revert{}}, 100_001)
 	require.NoError(t, fsm.Check(devBatch(commands[1:]...)))

@@ -1,7 +1,6 @@
 package fsm_test
 
 import (
-	"fmt"
 	"strings"
 	"testing"
 
@@ -57,26 +56,6 @@ func TestCheck_ChangeRequestCommands(t *testing.T) {
 			require.ErrorAs(t, err, &e)
 			require.Len(t, e.Problems, 1)
 			require.Equal(t, c.field, e.Problems[0].Field)
-		})
-	}
-}
-
-func TestCheckSupported_OptionalFieldsOfChangeRequests(t *testing.T) {
-	named := []string{"flag/a/default"}
-	for name, c := range map[string]struct {
-		command fsm.Command
-		version int
-	}{
-		"request from files":         {fsm.OpenChange{Scope: dev, Files: true}, 3},
-		"edit from files":            {fsm.EditChange{Scope: dev, Files: true}, 3},
-		"request that names a value": {fsm.OpenChange{Scope: dev, Named: named}, 7},
-		"edit that names a value":    {fsm.EditChange{Scope: dev, Named: named}, 7},
-	} {
-		t.Run(name, func(t *testing.T) {
-			n := nodeOfVersion(t, c.version-1)
-			require.ErrorContains(t, n.store.State().CheckSupported(c.command), fmt.Sprint("needs cluster version ", c.version))
-			n.raiseStateVersion(c.version)
-			require.NoError(t, n.store.State().CheckSupported(c.command))
 		})
 	}
 }

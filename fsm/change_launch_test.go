@@ -246,22 +246,6 @@ func TestLaunchApproval_LaunchesRunAfterEdits(t *testing.T) {
 	require.Len(t, n.devEnv().LiveRollouts(), 1)
 }
 
-func TestLaunchApproval_NeedsStateVersion4(t *testing.T) {
-	n := nodeAtOldestVersion(t)
-	n.raiseStateVersion(3)
-	start := []fsm.Command{fsm.StartRollout{Scope: dev, Plan: planForFlagF(t, stepsWithManualHold)}}
-	commands := []fsm.Command{
-		fsm.SetPolicy{Scope: dev, Policy: model.Policy{Rollouts: new(model.RolloutsDirect)}},
-		fsm.Batch{Scope: dev, Commands: start},
-		fsm.OpenChange{Scope: dev, Commands: start},
-		fsm.EditChange{Scope: dev, Commands: start},
-		fsm.Stage{Scope: dev, Commands: start},
-	}
-	for _, c := range commands {
-		require.ErrorContains(t, n.store.State().CheckSupported(c), "cluster version 4", "%T", c)
-	}
-}
-
 func TestRetry_ChecksTheCurrentPolicy(t *testing.T) {
 	n := newNode(t)
 	n.putFlags(flagServingOff("f"))

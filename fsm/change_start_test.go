@@ -114,14 +114,6 @@ func TestStartTime_OfPromotion(t *testing.T) {
 	require.EqualValues(t, "block", events[len(events)-1].Move)
 }
 
-func TestStartTime_NeedsStateVersion6(t *testing.T) {
-	n := nodeAtOldestVersion(t)
-	n.raiseStateVersion(5)
-	for _, c := range []fsm.Command{fsm.OpenChange{StartAt: monday}, fsm.EditChange{StartAt: new(monday)}, fsm.OpenPromotion{StartAt: monday}} {
-		require.Error(t, n.store.State().CheckSupported(c))
-	}
-}
-
 func TestStartTime_EditOfScheduledRequestKeepsItsTime(t *testing.T) {
 	for _, version := range []int{5, 6} {
 		n := nodeAtOldestVersion(t)

@@ -35,10 +35,8 @@ func TestDecodeChangeAction_RejectsTruncatedCommand(t *testing.T) {
 }
 
 func TestMergeVerdict_IsNilIfTheActionNeedsNone(t *testing.T) {
-	n := nodeOfVersion(t, 6)
+	n := nodeOfVersion(t, fsm.StateVersion)
 	id := n.openEdit(0, fsm.SetEnabled{Key: "a"})
-	require.Nil(t, n.mergeVerdictOn(id, fsm.ChangeActionApply), "before state version 7")
-	n.raiseStateVersion(7)
 	require.NotNil(t, n.mergeVerdictOn(id, fsm.ChangeActionApply))
 	require.Nil(t, n.mergeVerdictOn(id, fsm.ChangeActionCancel), "an action that does not lead to a write")
 	require.Nil(t, n.mergeVerdictOn(n.openEdit(0, fsm.Kill{Key: "a"}), fsm.ChangeActionApply), "a request that only kills")

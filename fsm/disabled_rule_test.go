@@ -47,15 +47,6 @@ func TestDisabledRule_IsStoredButNotServed(t *testing.T) {
 	require.Equal(t, served, n.usersServedOffOf1000("f"))
 }
 
-func TestDisabledRule_NeedsStateVersion7(t *testing.T) {
-	put := putFlagCommand(t, flagFWithRuleR(true, 30))
-	restore := fsm.Restore{Scope: dev, Object: model.ObjectFlag, Key: "f", Revision: 1, Record: flagFWithRuleR(true, 30)}
-	for _, c := range []fsm.Command{put, restore, fsm.Batch{Scope: dev, Commands: []fsm.Command{put}}} {
-		require.ErrorContains(t, nodeOfVersion(t, 6).store.State().CheckSupported(c), "needs cluster version 7")
-		require.NoError(t, nodeOfVersion(t, 7).store.State().CheckSupported(c))
-	}
-}
-
 func TestDisabledRule_KeepsItsReferences(t *testing.T) {
 	n := newNode(t)
 	flag := strings.Replace(flagFWithRuleR(true, 30), `"then"`, `"if":[{"operator":"segment","values":["beta"]}],"then"`, 1)

@@ -11,25 +11,6 @@ import (
 	"github.com/hoistflags/hoist/fsm/model"
 )
 
-func TestCheckSupported_AnalysisOptionsNeedVersion4(t *testing.T) {
-	n := nodeAtOldestVersion(t)
-	n.raiseStateVersion(3)
-	record := func(b model.OutcomeBlock) fsm.Command { return fsm.RecordOutcomes{Blocks: []model.OutcomeBlock{b}} }
-	for _, c := range []fsm.Command{
-		fsm.PutMetric{Metric: &model.OutcomeMetric{Cap: 1}},
-		fsm.PutMetric{Metric: &model.OutcomeMetric{Denominator: "order"}},
-		fsm.PutExperiment{Plan: &model.ExperimentPlan{PlannedEnd: true}},
-		fsm.PutExperiment{Plan: &model.ExperimentPlan{Covariate: "spend"}},
-		fsm.PutExperiment{Plan: &model.ExperimentPlan{Breakdown: []string{"country"}}},
-		record(model.OutcomeBlock{Final: true}),
-		record(model.OutcomeBlock{Breakdown: []model.BreakdownGroup{{}}}),
-		record(model.OutcomeBlock{Arms: []model.OutcomeCount{{Capped: 1}}}),
-	} {
-		require.ErrorContains(t, n.store.State().CheckSupported(c), "it needs cluster version 4", "%+v", c)
-	}
-	require.NoError(t, n.store.State().CheckSupported(fsm.PutMetric{Metric: &model.OutcomeMetric{}}))
-}
-
 func TestRecordOutcomes_BoundsAndSavesTheBreakdown(t *testing.T) {
 	n, _ := nodeWithOutcomeRolloutOfF(t)
 	n.putFlags(flagServingOff("analysed"))

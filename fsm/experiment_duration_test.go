@@ -8,14 +8,11 @@ import (
 	"github.com/hoistflags/hoist/fsm"
 )
 
-func TestMinDuration_IsBoundedAndNeedsStateVersion5(t *testing.T) {
+func TestMinDuration_IsBounded(t *testing.T) {
 	plan := colorExperimentPlan()
 	plan.MinDuration = 999
 	require.ErrorContains(t, plan.Check(), "expected 1s to 365d")
 	plan.MinDuration = 1000
 	put := fsm.PutExperiment{Scope: dev, Plan: plan}
 	nodeWithDraftColorExperiment(t).mustApply(put)
-
-	n := bootstrapNode(t, []fsm.Command{fsm.BootstrapCommands("a", clusterID, epoch)[0], fsm.RaiseVersion{Version: 4}})
-	require.Error(t, n.store.State().CheckSupported(put))
 }

@@ -32,10 +32,9 @@ func TestPauseOnGuardrail_PausesOncePerVerdictDespiteFreeze(t *testing.T) {
 	require.Equal(t, model.ExperimentPaused, provenWorse(3, 2), "another treatment")
 }
 
-func TestPauseOnGuardrail_NeedsGuardrailAndStateVersion4(t *testing.T) {
+func TestPauseOnGuardrail_NeedsGuardrail(t *testing.T) {
 	plan := colorExperimentPlan()
 	plan.PauseOnGuardrail = true
-	require.Error(t, fsm.NewStore().State().CheckSupported(fsm.PutExperiment{Scope: dev, Plan: plan}))
 	plan.Guardrails = nil
 	require.ErrorContains(t, plan.Check(), "no guardrail")
 }

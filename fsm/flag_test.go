@@ -21,22 +21,6 @@ func TestPutCommands_RequireDefinition(t *testing.T) {
 	}
 }
 
-func TestCheckSupported_GatesOptionalFieldsOfFlagAndPolicyWrites(t *testing.T) {
-	for version, c := range map[int][]fsm.Command{
-		4: {fsm.SetPolicy{Scope: dev, IfSettings: "hash"}},
-		5: {
-			fsm.PutFlag{Scope: dev, Flag: decodeFlag(t, flagServingOn("a", "")), Kept: "default"},
-			fsm.Restore{Scope: dev, Object: model.ObjectFlag, Key: "a", Revision: 1, Record: flagServingOn("a", "")},
-		},
-	} {
-		older, state := nodeOfVersion(t, version-1).store.State(), nodeOfVersion(t, version).store.State()
-		for _, command := range c {
-			assert.ErrorContains(t, older.CheckSupported(command), fmt.Sprint("needs cluster version ", version), command.Verb())
-			assert.NoError(t, state.CheckSupported(command), command.Verb())
-		}
-	}
-}
-
 func TestPutFlag_OmittedKindMeansFlag(t *testing.T) {
 	n := newNode(t)
 	n.putFlags(flagServingOn("c", ""), flagServingOn("c", `,"kind":"flag"`), flagServingOn("c", ""))

@@ -417,10 +417,6 @@ func TestGuard_UnusableGuardRejectsWrite(t *testing.T) {
 	} {
 		assert.ErrorContains(t, n.requireProposalRejected(c.kind, n.guardedProposal(c.command, c.options)), c.want)
 	}
-	old := nodeAtOldestVersion(t)
-	old.raiseStateVersion(3)
-	assert.ErrorContains(t, old.store.State().Admit(old.guardedProposal(write, model.GuardOptions{For: guardMinute})),
-		"needs cluster version 4")
 }
 
 func TestGuard_StartsWhenChangeIsApplied(t *testing.T) {

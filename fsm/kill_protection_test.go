@@ -71,7 +71,6 @@ func TestKill_FromEarlierVersionIsProtectedAfterUpgrade(t *testing.T) {
 		return n
 	}
 	n := newKilledNode()
-	require.Error(t, n.store.State().CheckSupported(fsm.Kill{Scope: dev, Key: "f", Update: true}))
 	n.mustApply(edit)
 	assert.Equal(t, "on", n.evaluateForUser1("f").Variant, "the released rule")
 

@@ -106,7 +106,6 @@ func TestNotificationTarget_RevisionsRevealDrift(t *testing.T) {
 }
 
 func TestNotificationTarget_Rejections(t *testing.T) {
-	require.Error(t, nodeAtOldestVersion(t).store.State().CheckSupported(createSlackTargetCommand(dev.Tenant, "chat")))
 	n := newNode(t)
 	n.mustApply(createSlackTargetCommand(dev.Tenant, "chat"))
 	n.requireRejected(model.KindExists, createSlackTargetCommand(dev.Tenant, "chat"))

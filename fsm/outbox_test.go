@@ -243,22 +243,6 @@ func TestOutbox_CommandsNeedTheLeadersTerm(t *testing.T) {
 	}
 }
 
-func TestOutbox_TargetQueuesNeedStateVersion4(t *testing.T) {
-	state := nodeOfVersion(t, 3).store.State()
-	enqueue := func(to string) fsm.Command {
-		return fsm.EnqueueNotifications{Notices: []fsm.AddressedNotification{{To: []string{to}}}}
-	}
-	record := func(x fsm.DeliveryResult) fsm.Command { return fsm.RecordDeliveries{Settled: []fsm.DeliveryResult{x}} }
-	require.NoError(t, state.CheckSupported(enqueue("alerts")))
-	require.NoError(t, state.CheckSupported(record(fsm.DeliveryResult{To: "alerts"})))
-	for _, c := range []fsm.Command{
-		enqueue("default/chat"), fsm.EnqueueNotifications{Partial: true}, record(fsm.DeliveryResult{To: "default/chat"}),
-		record(fsm.DeliveryResult{To: "alerts", Attempt: fsm.Attempt{Seq: 1}}),
-	} {
-		require.ErrorContains(t, state.CheckSupported(c), "needs cluster version 4", "%+v", c)
-	}
-}
-
 func TestRecordDeliveries_IgnoresUnknownReceiversAndEmptyResults(t *testing.T) {
 	n := newNode(t)
 	require.NoError(t, n.enqueueKillNotification(false, "alerts"))

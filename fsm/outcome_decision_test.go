@@ -3,7 +3,6 @@ package fsm_test
 import (
 	"bytes"
 	"fmt"
-	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -52,23 +51,6 @@ func TestRecordOutcomes_StoresTheTotalsOfTheFirstVerdict(t *testing.T) {
 	n.transitionRollout(id, model.RolloutActionRetry)
 	require.Empty(t, n.rollout(id).Compared[0].Decisions)
 	require.Empty(t, n.rollout(id).Compared[0].Strata)
-}
-
-func TestCheckSupported_NewOutcomeFieldsNeedVersion4(t *testing.T) {
-	n := nodeAtOldestVersion(t)
-	n.raiseStateVersion(3)
-	state := n.store.State()
-	require.NoError(t, state.CheckSupported(fsm.RecordOutcomes{Blocks: blockWithSeqUntilAndVerdicts(1, 1)}))
-	require.ErrorContains(t,
-		state.CheckSupported(fsm.RecordOutcomes{Blocks: blockWithSeqUntilAndVerdicts(1, 1, model.OutcomeVerdict{Arm: 1})}),
-		"it needs cluster version 4")
-	require.ErrorContains(t, state.CheckSupported(fsm.RecordOutcomes{Accepted: []string{"error"}}), "it needs cluster version 4")
-	require.ErrorContains(t, state.CheckSupported(fsm.RecordOutcomes{Intake: &model.Intake{}}), "it needs cluster version 4")
-	passing := decodePlan(t, strings.Replace(outcomePlanJSON, `"interval"`, `"noData":"pass","interval"`, 1))
-	require.ErrorContains(t, state.CheckSupported(fsm.StartRollout{Scope: dev, Plan: passing}), "it needs cluster version 4")
-	require.NoError(t, state.CheckSupported(fsm.PutExperiment{Plan: &model.ExperimentPlan{}}))
-	require.ErrorContains(t, state.CheckSupported(fsm.PutExperiment{Plan: &model.ExperimentPlan{PlannedUsers: 1000}}),
-		"it needs cluster version 4")
 }
 
 func TestRecordOutcomes_AcceptedEvents(t *testing.T) {

@@ -7,7 +7,6 @@ import (
 
 	"github.com/hoistflags/hoist/fsm"
 	"github.com/hoistflags/hoist/fsm/model"
-	"github.com/hoistflags/hoist/fsm/replay/stateversion"
 )
 
 func letEditorsKill(allowed bool) fsm.SetPolicy {
@@ -61,12 +60,4 @@ func TestEditorsMayKill_UsesScopesOfSignInRoles(t *testing.T) {
 	n.requireDenied(ann, fsm.Kill{Scope: dev, Key: "other"})
 	n.requireDenied(ann, fsm.Kill{Scope: dev, Key: "f", Update: true})
 	n.mustApplyAs(ann, fsm.Kill{Scope: dev, Key: "rank", Update: true})
-}
-
-func TestEditorsMayKill_NeedsItsStateVersion(t *testing.T) {
-	n := nodeAtOldestVersion(t)
-	n.raiseStateVersion(stateversion.EditorKills - 1)
-	require.Error(t, n.store.State().CheckSupported(letEditorsKill(true)))
-	n.raiseStateVersion(stateversion.EditorKills)
-	n.mustApply(letEditorsKill(true))
 }

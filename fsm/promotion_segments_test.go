@@ -55,8 +55,4 @@ func TestPromotion_RejectsInvalidSegmentOptions(t *testing.T) {
 	id := n.openChangeAsUser("ann", staging, open)
 	n.mustApply(changeTransition(staging, id, fsm.ChangeActionValidate))
 	require.Equal(t, fsm.ChangeInvalid, n.changeRequest(staging, id).Status)
-
-	old := nodeAtOldestVersion(t)
-	old.raiseStateVersion(5)
-	require.Error(t, old.store.State().CheckSupported(open))
 }

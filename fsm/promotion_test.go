@@ -387,14 +387,6 @@ func TestOpenPromotion_RejectsUnknownSource(t *testing.T) {
 	}
 }
 
-func TestOpenPromotion_SegmentOptionsNeedStateVersion6(t *testing.T) {
-	state := nodeOfVersion(t, 5).store.State()
-	require.NoError(t, state.CheckSupported(fsm.OpenPromotion{}))
-	for _, c := range []fsm.OpenPromotion{{KeepSegments: true}, {ReplaceSegments: []string{"beta"}}} {
-		require.ErrorContains(t, state.CheckSupported(c), "needs cluster version 6")
-	}
-}
-
 func TestPromotionUnused_NamesListsThatTheTypeIgnores(t *testing.T) {
 	list := []string{"a"}
 	for kind, want := range map[fsm.PromotionType][]string{

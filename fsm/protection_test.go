@@ -52,9 +52,6 @@ func TestMaxStep_ChecksShareClauseWithAlternatives(t *testing.T) {
 			require.Contains(t, n.requireRejected(model.KindInvalid, rule(c.current)).Detail, fmt.Sprintf("would rise by %d%%", c.rise))
 		})
 	}
-	old := nodeAtOldestVersion(t)
-	old.raiseStateVersion(2)
-	require.Error(t, old.store.State().CheckSupported(rule(few)), "older logs replay without this rule")
 }
 
 func TestPolicy_LimitsOnlyWritesThatRaiseExposure(t *testing.T) {

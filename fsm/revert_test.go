@@ -55,8 +55,6 @@ func TestAudit_OverridesAreRecordedSinceStateVersion4(t *testing.T) {
 	n.putFlags(flagServingOn("f", ""))
 	n.mustApply(fsm.Kill{Scope: dev, Key: "f"})
 	require.Nil(t, n.store.State().NewEvents()[0].Overrides)
-	require.Empty(t, n.store.State().WithNewEpoch("other", "other").Discarded())
-	require.Error(t, n.store.State().CheckSupported(revertDeletingFlag(n, "f")))
 
 	n.raiseStateVersion(4)
 	n.mustApply(fsm.Unkill{Scope: dev, Key: "f"})

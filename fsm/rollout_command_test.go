@@ -2,7 +2,6 @@ package fsm_test
 
 import (
 	"bytes"
-	"fmt"
 	"testing"
 
 	"github.com/stretchr/testify/assert"
@@ -42,43 +41,6 @@ func TestDeliveryCommands_NameInvalidField(t *testing.T) {
 	require.NoError(t, n.store.State().CheckSupported(fsm.PutSchedule{}))
 	plan.Environment = "dev"
 	n.startRollout(plan)
-}
-
-func TestDeliveryCommands_NeedStateVersionOfTheirFields(t *testing.T) {
-	observed := func(o fsm.GuardObservation) fsm.Command { return fsm.Measured{Observations: []fsm.GuardObservation{o}} }
-	intake := func(o model.OutcomeIntake) fsm.Command {
-		return fsm.RecordOutcomes{Intake: &model.Intake{Outcomes: []model.OutcomeIntake{o}}}
-	}
-	start := func(fields string) fsm.Command { return fsm.StartRollout{Plan: decodePlan(t, "{"+fields+"}")} }
-	metric := func(fields string) fsm.Command {
-		return start(`"analysis":{"background":{"metrics":[{` + fields + `}]}}`)
-	}
-	for version, commands := range map[int][]fsm.Command{
-		3: {start(`"steps":[{"gates":[{"policy":{}}]}]`), metric(`"outcomes":{}`), fsm.RecordOutcomes{}},
-		4: {
-			start(`"target":{"value":1}`), start(`"generate":{"delivery":true}`), fsm.StartRollout{Plan: &model.Plan{}, Template: "standard"},
-			metric(`"unit":"ms"`), metric(`"outcomes":{},"noData":"pass"`), metric(`"outcomes":{},"noDataTimeout":"1h"`),
-			fsm.Measured{Guards: []fsm.RolloutMeasured{{}}}, intake(model.OutcomeIntake{Matched: 1}),
-		},
-		5: {observed(fsm.GuardObservation{}), intake(model.OutcomeIntake{Returning: 1}), fsm.RecordOutcomes{Weight: &model.WeightReport{}}},
-		6: {
-			observed(fsm.GuardObservation{Worsened: []int{0}}), observed(fsm.GuardObservation{Revision: 1}),
-			observed(fsm.GuardObservation{Delivery: model.GuardUnchecked}),
-		},
-		7: {observed(fsm.GuardObservation{Lagging: "edge-1"}), observed(fsm.GuardObservation{Wait: "a freeze"})},
-		8: {observed(fsm.GuardObservation{ExtendTo: 1})},
-		10: {
-			metric(`"requests":{"allow":["4xx"]}`),
-			fsm.Measured{Rollouts: []fsm.RolloutMeasured{{Metrics: []model.MetricMeasured{{Table: "{}"}}}}},
-		},
-		11: {metric(`"requests":{"failureMargin":0}`)},
-	} {
-		before, since := nodeOfVersion(t, version-1).store.State(), nodeOfVersion(t, version).store.State()
-		for i, c := range commands {
-			assert.ErrorContains(t, before.CheckSupported(c), fmt.Sprint("needs cluster version ", version), "command %d", i)
-			assert.NoError(t, since.CheckSupported(c), "version %d, command %d", version, i)
-		}
-	}
 }
 
 func TestEvaluateGates_NeedsTermAndRevision(t *testing.T) {

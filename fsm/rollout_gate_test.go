@@ -53,15 +53,6 @@ func TestGate_NeedsTwoOfThreeApprovals(t *testing.T) {
 	require.Empty(t, n.rollout(id).Gates)
 }
 
-func TestGate_DeliveryNeedsStateVersion4(t *testing.T) {
-	n := nodeAtOldestVersion(t)
-	n.raiseStateVersion(3)
-	generated := &model.Plan{Generate: &model.Generator{Delivery: true}}
-	for _, plan := range []*model.Plan{planForFWithGates(t, `{"name":"d","delivery":{}}`), generated} {
-		require.ErrorContains(t, n.store.State().CheckSupported(fsm.StartRollout{Scope: dev, Plan: plan}), "needs cluster version 4")
-	}
-}
-
 func TestGate_UsesCurrentPolicy(t *testing.T) {
 	n := newNode(t)
 	n.putFlags(flagServingOff("f"))
@@ -152,7 +143,6 @@ func TestStartRollout_RejectsUnsatisfiableGate(t *testing.T) {
 		require.Contains(t, n.requireProposalRejected(model.KindInvalid, n.proposalFrom(bob, start(gate))).Problems[0].Message, want)
 	}
 	n.requireProposalRejected(model.KindDenied, n.proposalFrom(bob, start(`"rollout":{"flag":"f","environment":"staging"}`)))
-	require.ErrorContains(t, nodeAtOldestVersion(t).store.State().CheckSupported(start(`"policy":{}`)), "it needs cluster version 3")
 }
 
 // addSampleGates has a rollout that waits at gates.

@@ -88,7 +88,6 @@ func TestRecordOutcomes_KeepsTheTotalsOfTheCurrentWeight(t *testing.T) {
 	}
 	totals := func() *model.MetricOutcomes { return &n.rollout(id).AtWeight.Metrics[0] }
 	harm := model.OutcomeVerdict{Arm: 1, Worse: true}
-	require.ErrorContains(t, nodeAtOldestVersion(t).store.State().CheckSupported(report(1, 1)), "it needs cluster version 5")
 	require.NoError(t, n.applyAsSystem(report(1, 1, harm)))
 	require.NoError(t, n.applyAsSystem(report(1, 1)), "a repetition")
 	require.ErrorContains(t, n.applyAsSystem(report(1, 3)), "is missing before block")
@@ -108,12 +107,6 @@ func TestRecordOutcomes_KeepsTheTotalsOfTheCurrentWeight(t *testing.T) {
 	n.transitionRollout(id, model.RolloutActionAbort)
 	n.transitionRollout(id, model.RolloutActionRetry)
 	require.Nil(t, totals().Decision(harm))
-}
-
-func TestCheckSupported_OutcomePlansNeedNewerVersion(t *testing.T) {
-	n := nodeAtOldestVersion(t)
-	require.ErrorContains(t, n.store.State().CheckSupported(fsm.StartRollout{Scope: dev, Plan: decodePlan(t, outcomePlanJSON)}),
-		"it needs cluster version 3")
 }
 
 // addSampleOutcomeRollout adds a rollout with recorded outcomes to the sample log.

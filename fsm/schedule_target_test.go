@@ -119,7 +119,6 @@ func TestTargetEnd_RejectsInvalidSchedules(t *testing.T) {
 		edit(&s)
 		n.requireRejected(model.KindInvalid, fsm.PutSchedule{Scope: dev, Schedule: &s})
 	}
-	require.Error(t, nodeAtOldestVersion(t).store.State().CheckSupported(fsm.PutSchedule{Scope: dev, Schedule: new(targetEnd("acme", 10))}))
 }
 
 func TestTargetEnd_OutlastsRevertOfAnotherSchedule(t *testing.T) {

@@ -429,22 +429,6 @@ func TestTeamApproval_NeedsEachTeamThatUsesTheItem(t *testing.T) {
 	n.mustApplyAs(editor, apply)
 }
 
-func TestScope_NeedsStateVersion4(t *testing.T) {
-	n := nodeAtOldestVersion(t)
-	n.raiseStateVersion(3)
-	user := signInWithRoleAndDevEditor("ann", model.RoleViewer)
-	user.ScopedRoles = []model.ScopedRole{{Role: model.RoleEditor, Scope: model.Selector{"owner:a"}}}
-	for _, c := range []fsm.Command{
-		user, devBatch(putSegmentCommand(t, `{"key":"s","owner":"a"}`)),
-		fsm.CreateToken{Grant: model.Grant{Scope: model.Selector{"owner:a"}}},
-		fsm.SetPolicy{Policy: model.Policy{TeamApproval: new(false)}}, fsm.SetPolicy{
-			Policy: model.Policy{ApproverScopes: &map[string]model.Selector{}},
-		},
-	} {
-		require.ErrorContains(t, n.store.State().CheckSupported(c), "needs cluster version 4", "%T", c)
-	}
-}
-
 // BenchmarkScopedWrites alternates between the writes of 200 unscoped and 200 scoped editors on 10,000 flags, and reports the median time
 // of each and their ratio. A write is the leader's admission and one server's apply.
 func BenchmarkScopedWrites(b *testing.B) {

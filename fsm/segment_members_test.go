@@ -62,10 +62,6 @@ func TestEditMembers_CarriesOnlyEditedKeys(t *testing.T) {
 	require.Len(t, staffMembers(n), 20_001)
 }
 
-func TestEditMembers_NeedsStateVersion3(t *testing.T) {
-	require.Error(t, nodeAtOldestVersion(t).store.State().CheckSupported(fsm.EditMembers{Scope: dev, Key: "staff", Add: []string{"ann"}}))
-}
-
 // A long list is edited without decoding it. The stored data, evaluations and errors match those of a full write.
 func TestEditMembers_LongListMatchesShortList(t *testing.T) {
 	odd := []string{",", `"`, `\`, `a","b`, "]", `"]`, `,"include":[`, "größe\n", "user-0"}

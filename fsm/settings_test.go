@@ -31,6 +31,4 @@ func TestSettingsHash_RejectsOutdatedWrites(t *testing.T) {
 func TestSettingsHash_NeedsStateVersion4(t *testing.T) {
 	n := nodeOfVersion(t, 3)
 	require.Empty(t, n.store.State().SettingsHash(n.devEnv()))
-	require.NoError(t, n.store.State().CheckSupported(fsm.PutBudget{Scope: dev}))
-	require.ErrorContains(t, n.store.State().CheckSupported(fsm.PutBudget{Scope: dev, IfSettings: "hash"}), "needs cluster version 4")
 }

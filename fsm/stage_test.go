@@ -301,9 +301,6 @@ func TestStage_CompressedPartsGiveSameStateEverywhere(t *testing.T) {
 		require.Less(t, len(bytes.Join(parts, nil)), 20_000)
 		for i, part := range parts {
 			p := &fsm.Proposal{Actor: model.Actor{Kind: model.ActorSystem}, RequestID: fmt.Sprint(round, "-", i), Command: part}
-			if i == 0 {
-				require.ErrorContains(t, nodeAtOldestVersion(t).store.State().Admit(p), "cluster version 3")
-			}
 			require.NoError(t, leader.store.State().Admit(p))
 			entry := []fsm.Entry{{Index: leader.store.State().Index() + 1, Term: 1, Data: p.Encode()}}
 			require.NoError(t, follower.Load(bytes.NewReader(leader.saveSnapshot())))

@@ -80,18 +80,6 @@ func TestTemplate_RejectsFieldsOfASingleRollout(t *testing.T) {
 	}, fields)
 }
 
-func TestTemplate_NeedsStateVersion4(t *testing.T) {
-	n := nodeAtOldestVersion(t)
-	n.raiseStateVersion(3)
-	commands := []fsm.Command{
-		putTemplateCommand(t, "a", false), fsm.DeleteTemplate{Scope: dev, Key: "a"}, startFromTemplateCommand(t, "f"),
-		fsm.StartRollout{Scope: dev, Plan: planForConfigCWithValue(t, "45")},
-	}
-	for _, c := range commands {
-		require.ErrorContains(t, n.store.State().CheckSupported(c), "needs cluster version 4", c.Verb())
-	}
-}
-
 func TestTemplatePolicy_OnlyTheUnchangedPlanStartsDirectly(t *testing.T) {
 	n := nodeWithFlagFAndTemplatePolicy(t, true)
 	for name, change := range map[string]func(*fsm.StartRollout){

@@ -85,7 +85,6 @@ func TestDeleteTenant_RejectsWhileInUse(t *testing.T) {
 	n.mustApply(fsm.SetPolicy{Scope: shopDev, Reset: true})
 	n.mustApply(fsm.RevokeToken{Tenant: "shop", ID: root.Token})
 	n.mustApply(deleteShopTenant)
-	require.Error(t, nodeAtOldestVersion(t).store.State().CheckSupported(deleteShopTenant))
 }
 
 func TestDeleteTenant_ChecksExpectedRevision(t *testing.T) {

@@ -188,27 +188,6 @@ func TestCreateToken_ValidatesTrigger(t *testing.T) {
 	n.mustApply(create(triggerGrant(model.TriggerAbort, "limit")))
 }
 
-func TestCheckSupported_TriggersSourcesAndUnitsNeedVersion4(t *testing.T) {
-	old := nodeAtOldestVersion(t)
-	old.raiseStateVersion(3)
-	metric := func(provider string) fsm.Command {
-		return fsm.StartRollout{Plan: decodePlan(t, `{"steps":[{"analysis":{"metrics":[{`+provider+`}]}}]}`)}
-	}
-	for i, c := range []fsm.Command{
-		fsm.CreateToken{Grant: triggerGrant(model.TriggerKill, "a")}, fsm.FireTrigger{},
-		metric(`"prometheus":{"source":"s"}`), metric(`"burnRate":{"source":"s"}`), metric(`"web":{"source":"s"}`),
-		metric(`"web":{"url":"http://h","body":"{}"}`), metric(`"web":{"url":"http://h","method":"GET"}`),
-		metric(`"web":{"url":"http://h?t={{time.unix}}"}`),
-		metric(`"unit":"ms","web":{"url":"http://h"}`),
-		fsm.StartRollout{Plan: decodePlan(t, `{"steps":[{"gates":[{"web":{"source":"s"}}]}]}`)},
-		fsm.PutBudget{Budget: &model.Budget{Source: "s"}},
-		fsm.PutMetric{Metric: &model.OutcomeMetric{Prometheus: model.Counters{Source: "s"}}},
-	} {
-		require.ErrorContains(t, old.store.State().CheckSupported(c), "needs cluster version 4", i)
-	}
-	require.NoError(t, old.store.State().CheckSupported(metric(`"web":{"url":"http://h"}`)))
-}
-
 func TestFireTrigger_LimitsNumberOfAlerts(t *testing.T) {
 	for count, valid := range map[int]bool{0: false, 1: true, 501: true, 502: false} {
 		err := fsm.Check(fsm.FireTrigger{Scope: dev, Alerts: make([]model.Alert, count)})

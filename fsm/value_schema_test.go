@@ -276,10 +276,6 @@ func TestValueSchema_IsStoredButNotServed(t *testing.T) {
 	served, _, _ := n.devEnv().Snapshot().Flag("c")
 	require.JSONEq(t, configCWithTypeAndValue("number", "30", ""), string(served.Record()))
 	require.Equal(t, evaluator.FirstSchemaVersion, served.SchemaVersion())
-
-	old := nodeAtOldestVersion(t)
-	old.raiseStateVersion(3)
-	require.ErrorContains(t, old.store.State().Admit(old.proposalFromAnn(putConfigCWithValueAndMax(t, 30, 50))), "cluster version 4")
 }
 
 func TestSubmitValidated_GivesUpIfSchemaKeepsChanging(t *testing.T) {

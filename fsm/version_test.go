@@ -94,6 +94,24 @@ func TestStateVersions_AreNamedInTheCode(t *testing.T) {
 	assert.Empty(t, unused, "gates that no code uses")
 }
 
+// A cluster never runs below OldestLiveVersion, so only stored data can need such a gate. TestFileNames_ShowWhichCodeIsPermanent shows
+// that apply reaches the files that are exempt here.
+func TestStateVersions_PassedGatesServeOnlyStoredData(t *testing.T) {
+	gates := declaredStateVersions(t)
+	// These are the version of a running object, and that of a recorded decision.
+	isStoredVersion := regexp.MustCompile(`\.(StartVersion|gates\.Version)$`).MatchString
+	inspectSources(t, func(position token.Position, node ast.Node) {
+		name := strings.TrimPrefix(filepath.ToSlash(position.Filename), "../")
+		comparison, ok := node.(*ast.BinaryExpr)
+		if !ok || !comparesWithGate(comparison) || strings.HasPrefix(name, "fsm/") && !isChangeableFile(name) {
+			return
+		}
+		gate := strings.TrimPrefix(types.ExprString(comparison.Y), "stateversion.")
+		assert.True(t, gates[gate] > OldestLiveVersion || isStoredVersion(types.ExprString(comparison.X)),
+			"%s: every running cluster has passed this gate, so delete the condition", position)
+	}, modulePatterns(t)...)
+}
+
 // comparesWithGate reports whether an expression is a comparison with a constant of package stateversion.
 func comparesWithGate(e ast.Expr) bool {
 	isGate := func(operand ast.Expr) bool { return strings.HasPrefix(types.ExprString(operand), "stateversion.") }

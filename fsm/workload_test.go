@@ -219,14 +219,6 @@ func TestWorkload_IsExemptFromTokenLimit(t *testing.T) {
 	n.startWorkloadRun(added, 2)
 }
 
-func TestWorkload_NeedsStateVersion6(t *testing.T) {
-	n := nodeAtOldestVersion(t)
-	n.raiseStateVersion(5)
-	for _, c := range []fsm.Command{fsm.SetWorkloads{}, workloadSignIn(deployBinding(model.RoleEditor), 1)} {
-		require.ErrorContains(t, n.store.State().CheckSupported(c), "needs cluster version 6")
-	}
-}
-
 func TestSetWorkloads_LimitsBindings(t *testing.T) {
 	bindings := slices.Repeat([]fsm.WorkloadBinding{deployBinding(model.RoleViewer)}, 501)
 	require.NoError(t, fsm.Check(fsm.SetWorkloads{Bindings: bindings[:500]}))

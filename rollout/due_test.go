@@ -148,20 +148,17 @@ func TestDueSteps_BacklogDoesNotDelayOtherEnvironments(t *testing.T) {
 
 func TestDueSteps_RejectedStepHoldsLaterRequestOfItsFlags(t *testing.T) {
 	for name, c := range map[string]struct {
-		version  int
 		rejected string // the flag of the schedule
 		enables  bool
 		isHeld   bool
 	}{
-		"the same flag":                    {fsm.StateVersion, "f", true, true},
-		"a prerequisite":                   {fsm.StateVersion, "base", true, true},
-		"an unrelated flag":                {fsm.StateVersion, "other", true, false},
-		"a disable overtakes":              {fsm.StateVersion, "f", false, false},
-		"a disable waits in version 6":     {6, "f", false, true},
-		"version 5 compares written flags": {5, "f", true, true},
+		"the same flag":       {"f", true, true},
+		"a prerequisite":      {"base", true, true},
+		"an unrelated flag":   {"other", true, false},
+		"a disable overtakes": {"f", false, false},
 	} {
 		t.Run(name, func(t *testing.T) {
-			withObservedController(t, c.version, nil, func(w *observedWorld) {
+			withObservedController(t, fsm.StateVersion, nil, func(w *observedWorld) {
 				w.mustApply(fsm.SetPolicy{Scope: dev, Policy: model.Policy{RequiredApprovals: new(1)}})
 				w.createFlagServingOff("base")
 				w.createFlagServingOff("other")

@@ -1,7 +1,6 @@
 package rollout_test
 
 import (
-	"cmp"
 	"errors"
 	"fmt"
 	"slices"
@@ -187,14 +186,12 @@ func ratioByWindow(ratios map[string]float64, otherwise float64) sourceFunc {
 func TestProbeBaselines_ReturnsValuesOfDecidingMetrics(t *testing.T) {
 	const metric, fails = `metric errors of template "standard" `, "; the guard cannot pass until it recovers"
 	for name, c := range map[string]struct {
-		version       int
 		source        sourceFunc
 		edit          func(m *model.GuardMetric)
 		afterKill     bool
 		want, warning string // want is the verdict and the value of the baseline
 	}{
 		"a healthy metric": {source: ratioByWindow(nil, 0.01), want: "Successful [0.01]"},
-		"version 6":        {version: 6, source: ratioByWindow(nil, 0.01)},
 		"a dry run":        {source: ratioByWindow(nil, 0.01), edit: func(m *model.GuardMetric) { m.State.DryRun = true }},
 		"no data":          {source: cohortSource(nil, nil), warning: "has no data; the guard cannot pass until it has"},
 		"a gap that fails": {source: cohortSource(nil, nil), edit: func(m *model.GuardMetric) { m.Spec.NoData = model.NoDataFail },
@@ -213,11 +210,9 @@ func TestProbeBaselines_ReturnsValuesOfDecidingMetrics(t *testing.T) {
 		"a failure just after a kill": {source: ratioByWindow(nil, 0.5), afterKill: true, want: "Undecided [0.5]",
 			warning: "still shows an earlier failure (0.5); that does not count against this write, " +
 				"but the guard cannot pass until it is gone"},
-		"version 6 ignores the kill": {version: 6, source: ratioByWindow(nil, 0.5), afterKill: true,
-			warning: "already fails with 0.5" + fails},
 	} {
 		t.Run(name, func(t *testing.T) {
-			withObservedController(t, cmp.Or(c.version, fsm.StateVersion), nil, func(w *observedWorld) {
+			withObservedController(t, fsm.StateVersion, nil, func(w *observedWorld) {
 				w.createFlagServingOff("f")
 				if c.afterKill {
 					w.mustApply(fsm.Kill{Scope: dev, Key: "f"})

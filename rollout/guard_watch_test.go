@@ -208,16 +208,6 @@ func TestGuard_GapIsFailingBaselineIfDataIsRequired(t *testing.T) {
 	}
 }
 
-func TestGuard_SamplesBaselinesSinceVersion5(t *testing.T) {
-	for version, want := range map[int]int{4: 0, 5: 3} {
-		withObservedController(t, version, nil, func(w *observedWorld) {
-			w.guardAllWritesForOneMinute()
-			w.advanceTime(12 * time.Second)
-			assert.Equal(t, want, w.queryCount(), "version %d", version)
-		})
-	}
-}
-
 func TestGuard_StateMachineDecidesBeforeVersion7(t *testing.T) {
 	for name, c := range map[string]struct {
 		version       int
@@ -268,18 +258,16 @@ func TestGuard_SamplesCurrentVersionOfTemplate(t *testing.T) {
 
 func TestGuard_SamplesForScheduledRequest(t *testing.T) {
 	for name, c := range map[string]struct {
-		version    int
 		hasDefault bool
 		guardFor   model.Duration
 		want       int
 	}{
-		"a guarded request":                 {fsm.StateVersion, false, 60_000, 1},
-		"the template of the default guard": {fsm.StateVersion, true, 60_000, 1},
-		"the guard is off":                  {fsm.StateVersion, false, 0, 0},
-		"version 6":                         {6, false, 60_000, 0},
+		"a guarded request":                 {false, 60_000, 1},
+		"the template of the default guard": {true, 60_000, 1},
+		"the guard is off":                  {false, 0, 0},
 	} {
 		t.Run(name, func(t *testing.T) {
-			withObservedController(t, c.version, nil, func(w *observedWorld) {
+			withObservedController(t, fsm.StateVersion, nil, func(w *observedWorld) {
 				w.whileStopped(func() {
 					template := &model.PlanTemplate{Key: "standard", Default: true, Plan: guardPlan()}
 					w.mustApply(fsm.PutTemplate{Scope: dev, Template: template})

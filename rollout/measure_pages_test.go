@@ -9,9 +9,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/hoistflags/hoist/evaluator"
-	"github.com/hoistflags/hoist/fsm"
 	"github.com/hoistflags/hoist/fsm/model"
-	"github.com/hoistflags/hoist/fsm/replay/stateversion"
 	"github.com/hoistflags/hoist/internal/experiment/collector"
 	"github.com/hoistflags/hoist/internal/explain/sentence"
 	"github.com/hoistflags/hoist/internal/leader/builtinplan"
@@ -110,19 +108,4 @@ func TestGuardedRollout_StatesMissingUsers(t *testing.T) {
 		}
 		require.InEpsilon(t, missing, s.users-1200, 0.3, "the estimate holds")
 	})
-}
-
-func TestCheckSupported_PageErrorsAndOriginsNeedTheirVersion(t *testing.T) {
-	template := builtinplan.Options{Checks: builtinplan.OnlyPages}.Template()
-	for _, version := range []int{stateversion.PageErrors - 1, stateversion.PageErrors} {
-		withCheckoutShopAtVersion(t, version, 0, func(s *simulatedShop) {
-			for _, c := range []fsm.Command{
-				fsm.StartRollout{Scope: dev, Plan: template.PlanFor("checkout", "", model.PlanTarget{Variant: "on"})},
-				fsm.PutTemplate{Scope: dev, Template: template},
-				fsm.PutMetric{Scope: dev, Metric: &model.OutcomeMetric{From: "servers"}},
-			} {
-				require.Equal(t, version == stateversion.PageErrors, s.store.State().CheckSupported(c) == nil, c.Verb())
-			}
-		})
-	}
 }

@@ -364,7 +364,7 @@ func TestNotifier_DoesNotExamineOversizedRequest_Long(t *testing.T) {
 		for i := range segment.Include {
 			segment.Include[i] = fmt.Sprintf("%0*d", evaluator.MaxMemberBytes, i)
 		}
-		parts, err := fsm.PartsUnder(fsm.StateVersion,
+		parts, err := fsm.Parts(
 			fsm.OpenChange{Scope: dev, Title: "Import", Commands: []fsm.Command{fsm.PutSegment{Scope: dev, Segment: segment}}}, "import")
 		require.NoError(t, err)
 		for _, part := range parts {

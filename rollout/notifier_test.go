@@ -281,14 +281,6 @@ func TestNotifier_OnlyFlagEventsHaveTags(t *testing.T) {
 	})
 }
 
-func TestNotifier_WaitsForUpgradeOfCluster(t *testing.T) {
-	withObservedController(t, 1, &subscriber{wants: allEvents}, func(w *observedWorld) {
-		w.createFlagServingOff("f")
-		w.advanceTime(2 * time.Second)
-		assert.Empty(t, w.requestIDs(isCommand[fsm.EnqueueNotifications]))
-	})
-}
-
 func TestNotifier_KillDoesNotWaitBehindBacklog(t *testing.T) {
 	c := &subscriber{wants: allEvents}
 	withObservedController(t, fsm.StateVersion, c, func(w *observedWorld) {

@@ -130,15 +130,6 @@ func TestSession_CodeIsBoundToRequestingTerminal(t *testing.T) {
 	require.Equal(t, http.StatusUnauthorized, exchange(verifier).Status, "once")
 }
 
-func TestSession_UnavailableAtOlderStateVersion(t *testing.T) {
-	n := apitest.NewNode(t)
-	web, _ := apitest.StartServer(t, n, apitest.WithAuth)
-	a := apitest.Do(t, http.MethodPost, web.URL+"/ui/session", "{}",
-		apitest.BearerHeader(n.CreateToken(t, "ann", model.Grant{Role: model.RoleOperator}))...)
-	apitest.RequireHTTPError(t, a, http.StatusUnprocessableEntity, "INVALID")
-	require.Contains(t, a.Body, "hoist cluster finalize")
-}
-
 func TestSession_OpenFailsWithoutQuorum(t *testing.T) {
 	n := apitest.NewNodeAtNewestVersion(t)
 	web, _ := apitest.StartServer(t, n, apitest.WithAuth)

@@ -172,12 +172,12 @@ func testOpeningReleasedData(t *testing.T, released string) {
 }
 
 func TestStoredData_FinalizingTheUpgradeMovesNoUser(t *testing.T) {
-	requireUpgradeMovesNoUser(t, "testdata/percentages", 10, "scheduled", "rolling", "levels")
+	requireUpgradeMovesNoUser(t, "testdata/percentages", "scheduled", "rolling", "levels")
 }
 
 func TestStoredData_PlannedStepsRunAsBeforeTheUpgrade(t *testing.T) {
 	keys := []string{"raised", "overtaken", "lowered", "requested"}
-	requireUpgradeMovesNoUser(t, "testdata/planned", 11, keys...)
+	requireUpgradeMovesNoUser(t, "testdata/planned", keys...)
 	want, err := os.ReadFile("testdata/planned/forecast.txt")
 	require.NoError(t, err)
 	var forecast []byte
@@ -191,15 +191,13 @@ func TestStoredData_PlannedStepsRunAsBeforeTheUpgrade(t *testing.T) {
 }
 
 // requireUpgradeMovesNoUser starts a server on the recorded data of a state version, and finalizes the upgrade.
-func requireUpgradeMovesNoUser(t *testing.T, dir string, recordedVersion int, keys ...string) {
+func requireUpgradeMovesNoUser(t *testing.T, dir string, keys ...string) {
 	want, err := os.ReadFile(dir + "/served.txt")
 	require.NoError(t, err)
 	url, _ := hoisttest.StartServer(t, "--data-dir", unpackReleasedDir(t, dir, "data"), "--insecure-no-auth")
 	mustRun(t, "health", "--current", "--wait")
 	requireSameUsers := func(version int) {
-		backup := filepath.Join(t.TempDir(), "backup")
-		mustRun(t, "cluster", "backup", backup)
-		require.Equal(t, version, readBackupManifest(t, backup).ClusterVersion)
+		require.Equal(t, version, activeVersion(t))
 
 		flags, err := client.Open(t.Context(), client.Config{Addr: url, Environment: "dev"})
 		require.NoError(t, err)
@@ -214,7 +212,7 @@ func requireUpgradeMovesNoUser(t *testing.T, dir string, recordedVersion int, ke
 		require.NoError(t, flags.Close())
 		require.Equal(t, string(want), string(served))
 	}
-	requireSameUsers(recordedVersion)
+	requireSameUsers(fsm.OldestLiveVersion)
 	mustRun(t, "cluster", "finalize")
 	requireSameUsers(fsm.StateVersion)
 }

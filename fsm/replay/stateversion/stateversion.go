@@ -15,19 +15,13 @@ const (
 
 // State version 3.
 const (
-	Experiments         = 3 // experiments and outcome metrics
-	Routes              = 3 // proxy routes
-	Sessions            = 3 // sessions and sign-ins
 	Deletion            = 3 // environments and tenants can be deleted, so a new environment's snapshot starts at its creation
 	MoreEnvironments    = 3 // a tenant may have more than model.MaxEnvironments
-	MemberEdits         = 3 // incremental edits of segment members
 	GateSteps           = 3 // gate steps in rollout plans
 	Keyless             = 3 // the visibility of a candidate takes users without a bucketing attribute into account
 	RetriedBy           = 3 // a rollout stores who retried it; earlier versions have that actor only in the retained events
-	FilesInChanges      = 3 // a change request records whether its commands come from flag files
 	EvictedHistory      = 3 // a conflict distinguishes an evicted version from an item that did not exist
 	ChangeNotifications = 3 // notifications for every change, and a count of the dropped ones
-	CompressedStages    = 3 // stages are compressed
 )
 
 // State version 4.
@@ -37,22 +31,11 @@ const (
 	EmergencySchedules  = 4 // an emergency change cannot add or resume a schedule of a killed flag
 	BlockedScheduling   = 4 // scheduling a blocked change request is rejected
 	LargeSegmentChanges = 4 // a change request that only writes segments has a higher size limit
-	ReviewRequests      = 4 // RequestReview
 	Totals              = 4 // planned sample sizes and ends, latched totals, totals per weight, accepted event names and further sums
-	DeliveryGates       = 4 // gates that wait until clients have a change
 	FreshEvidence       = 4 // a rollout advances only on evidence that covers the end of its hold
-	MetricUnits         = 4 // the unit of a plan's metric
 	Templates           = 4 // plan templates and rollouts of configs
-	Guards              = 4 // guarded writes
-	GroupNames          = 4 // a token's groups may have any name that a policy can list, not only a few keys
-	Scopes              = 4 // scoped tokens, scoped approver groups and segment owners
-	ValueSchemas        = 4 // Flag.Schema
-	Offboarding         = 4 // OffboardMember
 	SettingsHash        = 4 // conditional writes of policies and error budgets
-	Triggers            = 4 // trigger tokens
-	MetricSources       = 4 // named metric sources, POST requests and time placeholders
 	History             = 4 // Revert, and records of restores and of override changes, which earlier releases cannot read in an archive
-	NotificationTargets = 4 // notification targets
 	UnhashedErrors      = 4 // the text of errors is in no hash; see "Message text" in fsm/DESIGN.md
 )
 
@@ -70,8 +53,6 @@ const (
 	RemovalFindings    = 5 // the validation of a promotion warns about removed schemas, owners, attributes, exclusions and rules
 	StartGrace         = 5 // missing data pauses a rollout only after the first interval of a metric
 	UndecidedHolds     = 5 // an undecided measurement withdraws the earlier successes of a hold
-	RestoreOptions     = 5 // servers know the options of a restore, which earlier ones ignore
-	MinDuration        = 5 // the minimum duration of an experiment
 	TargetAuthors      = 5 // a notification target records who set its URL and secret
 )
 
@@ -84,8 +65,6 @@ const (
 	RingReferences  = 6 // the segments of a rollout's rings count as references of its flag for cycles and limits
 	CompletionEdits = 6 // edits in the batch that completes a rollout or an experiment are checked like any others
 	RenamedVariants = 6 // a renamed variant keeps its bucket ranges
-	KeptMitigations = 6 // servers know the option of a restore that keeps mitigations
-	EditorKills     = 6 // the policy setting "editorsMayKill"
 
 	UnverifiedWrites = 6 // a guard ends as NOT_MEASURED if users cannot get its write yet; ResolveGuard
 	RepeatedStarts   = 6 // starting the plan of a live rollout again is a no-op, and one for its stable variant is a conflict
@@ -93,12 +72,8 @@ const (
 	HaltedSchedules  = 6 // stopping schedules enables no flag, and outlasts reverts and earlier requests; a kill stops those of a config
 
 	OrderedChanges = 6 // a request has a footprint: edits of its dependencies reset its approvals, and scheduled requests apply in order
-	StartTimes     = 6 // a start time is proposed and reviewed with a request
 	RevertRequests = 6 // the rollback of a promotion that needs approval opens a change request
-	KeptSegments   = 6 // a promotion can keep the segments that its target already has
 	RecreatedItems = 6 // the hash covers the history of an item that one write evicts from the deleted items and creates again
-
-	Workloads = 6 // workload bindings, and the sign-in of pipelines and pods
 )
 
 // State version 7.
@@ -114,19 +89,15 @@ const (
 	ProtectedEnds     = 7 // an approved request that only reduces exposure runs at its time even if its author has lost the permission
 	ProtectedApproval = 7 // a protected environment needs one approval by default, even if it is the first
 
-	KeptRollbacks  = 7 // requests that ended without being applied do not make a promotion too old for a rollback
-	DisabledRules  = 7 // Rule.Disabled
-	TargetEnds     = 7 // a schedule can remove an individual target
-	ReviewComments = 7 // a request can be commented on without a verdict
-	OffAsControl   = 7 // the control of a draft experiment on a disabled flag may be the off variant
-	RouteTargets   = 7 // a flag's default cannot come to serve a variant for which one of its routes has no target
+	KeptRollbacks = 7 // requests that ended without being applied do not make a promotion too old for a rollback
+	TargetEnds    = 7 // a schedule can remove an individual target
+	OffAsControl  = 7 // the control of a draft experiment on a disabled flag may be the off variant
+	RouteTargets  = 7 // a flag's default cannot come to serve a variant for which one of its routes has no target
 )
 
 // State version 8.
 const (
 	SingleExposureRule = 8 // emergency changes, requests and the marks of guards use the rule of ExposureToOff too
-	ProxyTargets       = 8 // the status of a proxy lists the targets that it has
-	RestoredLaunches   = 8 // servers restart no scheduled launch in a restore that keeps mitigations
 
 	StagedReverts   = 8 // a guard can continue after the revert of a newer write, and reports relapses and lost data
 	MitigationTimes = 8 // an environment stores the time of its last kill, disable, abort, revert, rollback or emergency change
@@ -142,8 +113,6 @@ const (
 	EndedSchedules = 8 // an edit can remove the rule or the variant of a schedule that has ended
 	RecurringEnds  = 8 // a recurring schedule stops serving at its end, and the end of a running schedule can be changed
 
-	ScheduledWrites = 8 // a write that needs no approval now can be scheduled without one
-
 	FileRecords = 8 // every apply records what the flag files have, and a version stores the comment of its write
 
 	LateComments = 8 // a request that has been applied can be commented on
@@ -156,8 +125,7 @@ const (
 	StableReferences = 9 // a rollout stores each metric's last stable result from below 100 %
 	DelayedWindows   = 9 // a hold lasts until the window of a query with an offset has reached its end
 
-	RequestMetrics = 9 // the metric "requests", and the label under which SDKs count requests
-	RolloutAlarms  = 9 // the actions "warn" and "alarm"
+	RolloutAlarms = 9 // the actions "warn" and "alarm"
 
 	RequestVersions    = 9 // a flag keeps the evicted versions that an open request needs, whichever writes have displaced them
 	EmergencyNarrowing = 9 // in an emergency change, a rule can lose users who then get the same variant or the off variant
@@ -186,7 +154,6 @@ const (
 	MergedSteps       = 11 // the steps at or below the weight at which a rollout starts run as one
 
 	ApplicationActors = 11 // an application's token that revokes itself is recorded without its owner
-	ZeroFailureMargin = 11 // the failureMargin of a requests metric can be 0
 )
 
 // State version 12.
@@ -195,13 +162,8 @@ const (
 	ArchivedTitles   = 12 // the audit event that opens a request, or changes its title, is archived with the request
 	RevokedApprovals = 12 // an applied request loses the approvals of users who may no longer approve
 
-	PageErrors   = 12 // the built-in outcome metric "hoist:page-errors"
-	EventOrigins = 12 // an outcome metric can count only the events of servers
-
-	PlannedDirections = 12 // one-time schedules and requests store their direction, and the leader's notice
-	PartialAborts     = 12 // an abort can store a split that keeps a percentage of the rollout's users
-	SupersededPauses  = 12 // a rollout keeps the manual pauses of the rollout that it supersedes
-	StoppedStarts     = 12 // a requested start conflicts with a later abort or pause of a rollout of its candidate
+	SupersededPauses = 12 // a rollout keeps the manual pauses of the rollout that it supersedes
+	StoppedStarts    = 12 // a requested start conflicts with a later abort or pause of a rollout of its candidate
 
 	DependentExposure = 12 // an edit that moves users of a dependent flag away from its off variant does not reduce exposure
 	ReviewedRollbacks = 12 // an operator's rollback of a promotion opens a review or a request, and a rollback names its own approvers

@@ -7,7 +7,6 @@ import (
 
 	"github.com/hoistflags/hoist/fsm"
 	"github.com/hoistflags/hoist/fsm/model"
-	"github.com/hoistflags/hoist/fsm/replay/stateversion"
 	"github.com/hoistflags/hoist/internal/experiment"
 	"github.com/hoistflags/hoist/internal/experiment/collector"
 )
@@ -49,10 +48,6 @@ func TestRolloutResultOf_RolloutFromBeforeTheUpgradeKeepsTheOldRule(t *testing.T
 		s := c.startLeader()
 		s.sendEvents(collector.Events{Outcomes: []collector.Outcome{{Event: "sign-up", Units: userUnits(0)}}})
 		s.Record(t.Context())
-		if version == 3 {
-			require.False(t, c.hasAcceptedEvent("sign-up"))
-			c.mustApply(fsm.RaiseVersion{Version: stateversion.Totals})
-		}
 		s.recordUsersAndEventsPerArm("banner", c.rollout(id).Label(), "eror", [2]int{500, 500}, [2]int{0, 250})
 		require.True(t, c.hasAcceptedEvent("sign-up"))
 		w := experiment.RolloutResultOf(c.rollout(id), "errors")

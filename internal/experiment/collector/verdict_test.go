@@ -34,7 +34,11 @@ func (s *server) recordUsersAndEventsPerArm(flag, label, event string, users, wi
 	s.Record(s.cluster.t.Context())
 }
 
+// startLeader also raises an old state version, as a real leader does.
 func (c *cluster) startLeader() *server {
+	if c.store.State().ClusterVersion() < fsm.OldestLiveVersion {
+		c.mustApply(fsm.RaiseVersion{Version: fsm.OldestLiveVersion})
+	}
 	s := c.startServer()
 	s.isLeader = true
 	return s
@@ -51,17 +55,14 @@ func forEachVersionWithExperiment(t *testing.T, test func(t *testing.T, c *clust
 }
 
 func TestRecord_BurstDecidesAnExperiment(t *testing.T) {
-	forEachVersionWithExperiment(t, func(t *testing.T, c *cluster, version int) {
+	forEachVersionWithExperiment(t, func(t *testing.T, c *cluster, _ int) {
 		const decided = "on is better: purchases +50.0 % (33.5 to 68.8) at 95 % confidence"
 		s := c.startLeader()
 		s.recordUsersAndEventsPerArm("checkout", experimentLabel, "purchase", [2]int{10_000, 10_000}, [2]int{1000, 1500})
 		require.Equal(t, decided+
 			`; not safe to ship: guardrail slow: this environment has never accepted the event "answer"; check its name`, c.experimentResults().Words)
-		require.Len(t, c.experiment().Metrics[0].Decisions, version-3)
+		require.Len(t, c.experiment().Metrics[0].Decisions, 1)
 
-		if version == 3 {
-			c.mustApply(fsm.RaiseVersion{Version: stateversion.Totals})
-		}
 		s.recordUsersAndEventsPerArm("checkout", experimentLabel, "purchase", [2]int{1000, 1000}, [2]int{600, 100})
 		require.Regexp(t, `; latest: 0 % \(-\d`, c.experimentResults().Words)
 		require.Contains(t, c.experimentResults().Words, decided)

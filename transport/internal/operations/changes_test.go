@@ -1,7 +1,6 @@
 package operations_test
 
 import (
-	"slices"
 	"strconv"
 	"strings"
 	"testing"
@@ -10,7 +9,6 @@ import (
 
 	"github.com/hoistflags/hoist/fsm"
 	"github.com/hoistflags/hoist/fsm/model"
-	"github.com/hoistflags/hoist/fsm/replay/stateversion"
 	hoistv1 "github.com/hoistflags/hoist/transport/api/hoist/v1"
 	"github.com/hoistflags/hoist/transport/internal/operations"
 )
@@ -403,19 +401,13 @@ func TestChangeView_ReportsSchemaThatValueOfRolloutViolates(t *testing.T) {
 	requireLines(t, 1, changeBlockerLines(f.viewChange(id, nil)), "INVALID: ")
 }
 
-func TestChangeView_AllowsReviewOfScheduledRequestAfterUpgrade(t *testing.T) {
+func TestChangeView_AllowsReviewOfScheduledRequest(t *testing.T) {
 	t.Parallel()
-	for _, version := range []int{stateversion.ScheduledReviews - 1, stateversion.ScheduledReviews} {
-		f := newFixtureAtVersion(t, version)
-		id := f.openChangeOf(staging, fsm.PutFlag{Scope: staging, Flag: booleanFlag(t, "pay")})
-		reviews := []string{string(fsm.ChangeActionReject), string(fsm.ChangeActionReturn)}
-		require.Subset(t, f.viewChange(id, nil).AllowedActions(), reviews)
-		f.moveChange(f.admin, id, fsm.ChangeActionApprove)
-		f.scheduleChangeAt(id, hoursAhead(1))
-		for _, action := range reviews {
-			require.Equal(t, version == stateversion.ScheduledReviews, slices.Contains(f.viewChange(id, nil).AllowedActions(), action))
-		}
-	}
+	f := newFixture(t)
+	id := f.openChangeOf(staging, fsm.PutFlag{Scope: staging, Flag: booleanFlag(t, "pay")})
+	f.moveChange(f.admin, id, fsm.ChangeActionApprove)
+	f.scheduleChangeAt(id, hoursAhead(1))
+	require.Subset(t, f.viewChange(id, nil).AllowedActions(), []string{"reject", "request-changes", "cancel"})
 }
 
 func TestPageOfChanges_ContinuesAtCursor(t *testing.T) {

@@ -1,22 +1,18 @@
 package operations_test
 
 import (
-	"fmt"
 	"strconv"
 	"strings"
 	"testing"
 	"testing/synctest"
-	"time"
 
 	"github.com/stretchr/testify/require"
-	"google.golang.org/protobuf/types/known/timestamppb"
 
 	"github.com/hoistflags/hoist/evaluator"
 	"github.com/hoistflags/hoist/fsm"
 	"github.com/hoistflags/hoist/fsm/model"
 	"github.com/hoistflags/hoist/fsm/replay/enddate"
 	"github.com/hoistflags/hoist/fsm/replay/stateversion"
-	hoistv1 "github.com/hoistflags/hoist/transport/api/hoist/v1"
 	"github.com/hoistflags/hoist/transport/internal/operations"
 )
 
@@ -24,22 +20,21 @@ func TestEndDates_MigrateFromSchedules(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		f := newFixtureAtVersion(t, stateversion.TargetEnds)
-		put := func(scope model.Scope, flag *evaluator.Flag, key string, options *writeOptions) string {
-			ends := []*hoistv1.TargetEnd{{Key: key, At: timestamppb.New(time.Now().Add(time.Hour))}}
-			return f.accepted(f.Items.PutFlagWithEnds(t.Context(), f.request(f.admin, options), scope, flag, ends)).GetChangeId()
+		withEnd := func(scope model.Scope, flag *evaluator.Flag, key string) []fsm.Command {
+			return []fsm.Command{fsm.PutFlag{Scope: scope, Flag: flag}, endSchedule(scope, key, 1)}
 		}
-		_, err := f.tryPut(dev, datedFlag(t, hourlyTrials(1)))
-		require.ErrorContains(t, err, "needs cluster version 8")
-		put(dev, excludingFlag(t, enddate.Dates{"acme": ""}), "acme", nil)
+		f.apply(fsm.Batch{Scope: dev, Commands: withEnd(dev, excludingFlag(t, enddate.Dates{"acme": ""}), "acme")})
 		f.apply(fsm.KillRollouts{Scope: dev})
 		suspended := f.listedSchedules()[0].GetId()
-		put(staging, trialFlag(t, `"acme"`), "acme", nil)
-		approved := put(staging, trialFlag(t, `"acme","globex"`), "globex", &writeOptions{ChangeTitle: "globex"})
+		f.apply(fsm.Batch{Scope: staging, Commands: withEnd(staging, trialFlag(t, `"acme"`), "acme")})
+		commands := withEnd(staging, trialFlag(t, `"acme","globex"`), "globex")
+		f.apply(fsm.OpenChange{Scope: staging, Title: "globex", Commands: commands, Shown: new("")})
+		approved := f.env(staging).Changes()[0].ID
 		f.moveChange(f.caller("bob", model.RoleApprover), approved, fsm.ChangeActionApprove)
 
 		old, _ := f.env(staging).Flag("trial")
 		point := strconv.FormatUint(f.state().Index(), 10)
-		f.applyAsSystem(fsm.RaiseVersion{Version: stateversion.EndDates})
+		f.upgrade()
 		diff, err := f.History.DiffRevert(t.Context(), f.admin.Actor, staging, point)
 		require.NoError(t, err)
 		require.Empty(t, diff.GetChanges())
@@ -81,13 +76,13 @@ func TestEndDates_PassedBeforeMigration(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				f, files := newFixtureAtVersion(t, stateversion.TargetEnds), manifestOfFlags(trialFlag(t, `"acme","globex"`))
-				f.mustApplyFiles(dev, files)
+				f.applyFilesWithoutRecord(trialFlag(t, `"acme","globex"`))
 				old, _ := f.env(dev).Flag("trial")
 				f.apply(endSchedule(dev, "acme", 1))
 				point := strconv.FormatUint(f.state().Index(), 10)
 				c.since(f)
 				f.passHours(1)
-				f.applyAsSystem(fsm.RaiseVersion{Version: stateversion.EndDates})
+				f.upgrade()
 				item := operations.ItemRef{Scope: dev, Object: model.ObjectFlag, Key: "trial"}
 				if strings.HasSuffix(name, "deleted") {
 					confirmed := &writeOptions{ExpectedRevision: new(f.env(dev).History(item.Object, item.Key)[0].Revision)}
@@ -119,25 +114,17 @@ func TestEndDates_FilesKeepExpiryBeforeMigration(t *testing.T) {
 				require.Equal(t, isServed, f.servesOn(dev, "trial", "acme"), "files began with %s; edit %q", first, description)
 				require.True(t, f.servesOn(dev, "trial", "globex"))
 			}
-			f.mustApplyFiles(dev, manifestOfFlags(trialFlag(t, first)))
+			f.applyFilesWithoutRecord(trialFlag(t, first))
 			f.mustPut(dev, flag)
 			f.apply(endSchedule(dev, "acme", 1))
 			f.apply(endSchedule(dev, "hooli", 2))
 			f.passHours(1)
-			for _, description := range []string{"", "edited", "edited"} {
-				apply(description)
-			}
-			for i := range 25 { // more than the history keeps
-				apply(fmt.Sprint("edit ", i))
-			}
-			revived := f.env(dev).RevivedKeys(fsm.PutFlag{Scope: dev, Flag: flag}, time.Now().UnixMilli())
-			require.Equal(t, isServed, len(revived) == 0, "a put warns")
 			stored, _ := f.env(dev).Flag("trial")
 			proposed := stored.Flag()
 			proposed.Description = "proposed"
 			put := fsm.PutFlag{Scope: dev, Flag: proposed}
 			f.apply(fsm.OpenChange{Scope: dev, Title: "files", Files: true, Commands: []fsm.Command{put}})
-			f.applyAsSystem(fsm.RaiseVersion{Version: stateversion.EndDates})
+			f.upgrade()
 			f.moveChange(f.admin, f.env(dev).Changes()[0].ID, fsm.ChangeActionApply)
 			f.passHours(1)
 			f.reloadSnapshot()

@@ -270,10 +270,10 @@ func TestEndDates_FilesKeepDateOfRemovedKey(t *testing.T) {
 		for _, hours := range []int{1, 2} {
 			synctest.Test(t, func(t *testing.T) {
 				f, files := newFixtureAtVersion(t, version), trialFlag(t, `"acme","globex"`)
-				f.mustApplyFiles(dev, manifestOfFlags(files))
+				f.applyFilesWithoutRecord(files)
 				f.apply(endSchedule(dev, "acme", 2))
 				f.mustPut(dev, trialFlag(t, `"hooli"`))
-				upgradeFixture{fixture: f, version: stateversion.EndDates}.upgrade()
+				f.upgrade()
 				f.passHours(hours)
 				f.reloadSnapshot()
 				f.applyKeepingDrift(manifestOfFlags(files))

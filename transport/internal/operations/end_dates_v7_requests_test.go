@@ -8,11 +8,9 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/hoistflags/hoist/evaluator"
 	"github.com/hoistflags/hoist/fsm"
 	"github.com/hoistflags/hoist/fsm/model"
 	"github.com/hoistflags/hoist/fsm/replay/enddate"
-	"github.com/hoistflags/hoist/fsm/replay/stateversion"
 	"github.com/hoistflags/hoist/transport/internal/operations"
 	"github.com/hoistflags/hoist/transport/wire"
 )
@@ -87,7 +85,7 @@ func TestEndDates_OldRequestMakesNoTrialPermanent(t *testing.T) {
 		for removal, remove := range removals {
 			for name, run := range runs {
 				for _, isDated := range []bool{true, false} {
-					runAroundActivation(t, fmt.Sprint(kind, " ", removal, " ", name, " ", isDated), func(t *testing.T, f upgradeFixture) {
+					runFromVersion7(t, fmt.Sprint(kind, " ", removal, " ", name, " ", isDated), func(t *testing.T, f upgradeFixture) {
 						if isDated {
 							f.apply(endSchedule(dev, "acme", 2))
 						}
@@ -107,16 +105,16 @@ func TestEndDates_OldRequestMakesNoTrialPermanent(t *testing.T) {
 
 func TestEndDates_RequestsOfVersion7(t *testing.T) {
 	t.Parallel()
-	runAroundActivation(t, "files with the date none", func(t *testing.T, f upgradeFixture) {
+	runFromVersion7(t, "files with the date none", func(t *testing.T, f upgradeFixture) {
 		f.apply(endSchedule(dev, "acme", 1))
 		f.passHours(1)
-		files := manifestOfFlags(datedFlag(t, enddate.Dates{"acme": evaluator.NoEndDate, "globex": ""}))
-		f.mustApplyFiles(dev, files, &writeOptions{ChangeTitle: "permanent"})
+		put := fsm.PutFlag{Scope: dev, Flag: trialFlag(t, `"acme","globex"`)}
+		f.apply(fsm.OpenChange{Scope: dev, Title: "permanent", Files: true, Commands: []fsm.Command{put}, Named: []string{"flag/trial/targets/"}})
 		f.upgrade()
 		require.NoError(t, f.applyRequest())
 		require.Equal(t, []string{"acme", "globex"}, f.servedKeys())
 	})
-	runAroundActivation(t, "extended restore", func(t *testing.T, f upgradeFixture) {
+	runFromVersion7(t, "extended restore", func(t *testing.T, f upgradeFixture) {
 		f.apply(endSchedule(dev, "acme", 1))
 		f.mustPut(dev, trialFlag(t, `"globex"`))
 		f.upgrade()
@@ -127,7 +125,7 @@ func TestEndDates_RequestsOfVersion7(t *testing.T) {
 		require.Equal(t, []string{"globex"}, f.servedKeys())
 	})
 	for _, kind := range []string{"restore", "revert"} {
-		runAroundActivation(t, kind+" of another key", func(t *testing.T, f upgradeFixture) {
+		runFromVersion7(t, kind+" of another key", func(t *testing.T, f upgradeFixture) {
 			f.apply(endSchedule(dev, "acme", 1))
 			f.mustPut(dev, trialFlag(t, `"acme"`))
 			id := f.openOldRequest(kind)
@@ -137,15 +135,16 @@ func TestEndDates_RequestsOfVersion7(t *testing.T) {
 			require.Equal(t, []string{"globex"}, f.servedKeys())
 		})
 	}
-	runAroundActivation(t, "confirmed restore", func(t *testing.T, f upgradeFixture) {
+	runFromVersion7(t, "confirmed restore", func(t *testing.T, f upgradeFixture) {
 		f.apply(endSchedule(dev, "acme", 1))
 		f.apply(fsm.DeleteFlag{Scope: dev, Key: "trial"})
-		f.accepted(f.restore(&writeOptions{ChangeTitle: "restore", ExpectedRevision: new(f.state().Index())}))
+		restore := fsm.Restore{Scope: dev, Object: model.ObjectFlag, Key: "trial", Revision: f.first}
+		f.apply(fsm.OpenChange{Scope: dev, Title: "restore", Commands: []fsm.Command{restore}, Named: []string{"flag/trial/targets/"}})
 		f.upgrade()
 		require.NoError(t, f.applyRequest())
 		require.Equal(t, []string{"acme", "globex"}, f.servedKeys())
 	})
-	runAroundActivation(t, "files from before the expiry", func(t *testing.T, f upgradeFixture) {
+	runFromVersion7(t, "files from before the expiry", func(t *testing.T, f upgradeFixture) {
 		f.apply(endSchedule(dev, "acme", 1))
 		put := fsm.PutFlag{Scope: dev, Flag: trialFlag(t, `"acme","globex","hooli"`)}
 		f.apply(fsm.OpenChange{Scope: dev, Title: "old", Files: true, Commands: []fsm.Command{put}})
@@ -160,23 +159,18 @@ func TestEndDates_RequestsOfVersion7(t *testing.T) {
 func TestEndDates_PromotionsOfVersion7(t *testing.T) {
 	t.Parallel()
 	noApprovals := fsm.SetPolicy{Scope: staging, Policy: model.Policy{RequiredApprovals: new(0)}}
-	runAroundActivation(t, "copy", func(t *testing.T, f upgradeFixture) {
+	runFromVersion7(t, "copy", func(t *testing.T, f upgradeFixture) {
 		f.apply(noApprovals)
 		f.mustPut(staging, excludingFlag(t, enddate.Dates{"acme": ""}))
 		f.apply(endSchedule(dev, "acme", 1))
 		f.upgrade()
 		err := f.tryAction(fsm.TransitionChange{ID: f.promoteAll(dev, staging), Move: fsm.ChangeActionApply})
-		if f.version < stateversion.EndDates {
-			requireRejected(t, err, model.KindConflict, "add the target with its date in staging")
-			f.mustPut(staging, trialFlag(t, `"acme"`))
-			f.apply(endSchedule(staging, "acme", 1))
-			f.moveChange(f.admin, f.promoteAll(dev, staging), fsm.ChangeActionApply)
-		}
+		require.NoError(t, err)
 		f.passHours(1)
 		require.False(t, f.servesOn(staging, "trial", "acme"))
 		require.True(t, f.servesOn(staging, "trial", "globex"))
 	})
-	runAroundActivation(t, "rollback of another key", func(t *testing.T, f upgradeFixture) {
+	runFromVersion7(t, "rollback of another key", func(t *testing.T, f upgradeFixture) {
 		f.apply(noApprovals)
 		f.mustPut(staging, trialFlag(t, `"acme"`))
 		f.apply(endSchedule(staging, "acme", 1))
@@ -189,22 +183,15 @@ func TestEndDates_PromotionsOfVersion7(t *testing.T) {
 		require.Empty(t, f.storedFlag(staging, "trial").Rules)
 	})
 	for _, hours := range []int{1, 2} {
-		runAroundActivation(t, fmt.Sprint("rollback ", hours), func(t *testing.T, f upgradeFixture) {
+		runFromVersion7(t, fmt.Sprint("rollback ", hours), func(t *testing.T, f upgradeFixture) {
 			f.apply(noApprovals)
 			f.mustPut(staging, trialFlag(t, `"hooli","initech"`))
 			f.apply(endSchedule(staging, "hooli", hours))
 			id := f.promoteAll(dev, staging)
-			point := fmt.Sprint(f.moveChange(f.admin, id, fsm.ChangeActionApply).GetRevision() - 1)
+			f.moveChange(f.admin, id, fsm.ChangeActionApply)
 			f.passHours(1)
 			f.upgrade()
 			err := f.tryAction(fsm.TransitionChange{ID: id, Move: fsm.ChangeActionRollback})
-			if f.version < stateversion.EndDates {
-				requireRejected(t, err, model.KindConflict, "hoist env revert staging --at "+point)
-				forced := f.accepted(f.Changes.Move(t.Context(), f.request(f.admin, &writeOptions{DryRun: true}), operations.FindChange,
-					fsm.TransitionChange{ID: id, Move: fsm.ChangeActionRollback, Force: true}))
-				require.Len(t, linesWith(forced.GetWarnings(), "hooli"), 1)
-				_, err = f.History.Revert(t.Context(), f.request(f.admin), staging, point)
-			}
 			require.NoError(t, err)
 			f.passHours(1)
 			require.False(t, f.servesOn(staging, "trial", "hooli"))

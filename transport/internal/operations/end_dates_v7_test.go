@@ -19,28 +19,26 @@ import (
 // upgradeFixture is a cluster at state version 7 in which flag files have given the flag "trial" the targets acme and globex.
 type upgradeFixture struct {
 	*fixture
-	first   uint64 // the revision of that apply
-	version int    // the state version after upgrade
+	first uint64 // the revision of that apply
 }
 
-// runAroundActivation runs a test before and after the activation of state version 8, with a fake clock.
-func runAroundActivation(t *testing.T, name string, test func(*testing.T, upgradeFixture)) {
-	for _, version := range []int{stateversion.TargetEnds, stateversion.EndDates} {
-		t.Run(fmt.Sprint(name, " at version ", version), func(t *testing.T) {
-			synctest.Test(t, func(t *testing.T) {
-				f := newFixtureAtVersion(t, stateversion.TargetEnds)
-				f.mustApplyFiles(dev, manifestOfFlags(trialFlag(t, `"acme","globex"`)))
-				test(t, upgradeFixture{f, f.state().Index(), version})
-			})
+// runFromVersion7 runs a test with a fake clock. Until it upgrades the cluster, it must write only what servers of that version wrote.
+func runFromVersion7(t *testing.T, name string, test func(*testing.T, upgradeFixture)) {
+	t.Run(name, func(t *testing.T) {
+		synctest.Test(t, func(t *testing.T) {
+			f := newFixtureAtVersion(t, stateversion.TargetEnds)
+			f.applyFilesWithoutRecord(trialFlag(t, `"acme","globex"`))
+			test(t, upgradeFixture{f, f.state().Index()})
 		})
-	}
+	})
 }
 
-func (f upgradeFixture) upgrade() {
-	if f.version > f.state().ClusterVersion() {
-		f.applyAsSystem(fsm.RaiseVersion{Version: f.version})
-	}
+// applyFilesWithoutRecord writes a flag as an apply did up to state version 7.
+func (f *fixture) applyFilesWithoutRecord(flag *evaluator.Flag) {
+	f.apply(fsm.Batch{Scope: dev, Files: true, Commands: []fsm.Command{fsm.PutFlag{Scope: dev, Flag: flag}}})
 }
+
+func (f *fixture) upgrade() { f.applyAsSystem(fsm.RaiseVersion{Version: fsm.OldestLiveVersion}) }
 
 func (f upgradeFixture) servedKeys() (keys []string) {
 	for _, key := range []string{"acme", "globex"} {
@@ -89,7 +87,7 @@ func TestEndDates_UndoKeepsDatesOfVersion7(t *testing.T) {
 	} {
 		for _, title := range []string{"", "request"} {
 			for state, hours := range map[string]int{"expired": 1, "pending": 2} {
-				runAroundActivation(t, name+" "+title+" "+state, func(t *testing.T, f upgradeFixture) {
+				runFromVersion7(t, name+" "+title+" "+state, func(t *testing.T, f upgradeFixture) {
 					f.apply(endSchedule(dev, "acme", hours))
 					f.passHours(1)
 					f.mustPut(dev, trialFlag(t, `"hooli"`))
@@ -106,7 +104,7 @@ func TestEndDates_UndoKeepsDatesOfVersion7(t *testing.T) {
 			}
 		}
 	}
-	runAroundActivation(t, "outdated revision", func(t *testing.T, f upgradeFixture) {
+	runFromVersion7(t, "outdated revision", func(t *testing.T, f upgradeFixture) {
 		f.apply(endSchedule(dev, "acme", 1))
 		f.mustPut(dev, trialFlag(t, `"hooli"`))
 		f.upgrade()
@@ -117,7 +115,7 @@ func TestEndDates_UndoKeepsDatesOfVersion7(t *testing.T) {
 
 func TestEndDates_LostWithDeletedFlag(t *testing.T) {
 	t.Parallel()
-	runAroundActivation(t, "had a schedule", func(t *testing.T, f upgradeFixture) {
+	runFromVersion7(t, "had a schedule", func(t *testing.T, f upgradeFixture) {
 		f.apply(endSchedule(dev, "acme", 1))
 		f.apply(fsm.DeleteFlag{Scope: dev, Key: "trial"})
 		deletion := f.state().Index()
@@ -132,7 +130,7 @@ func TestEndDates_LostWithDeletedFlag(t *testing.T) {
 		f.accepted(f.restore(&writeOptions{ExpectedRevision: &deletion}))
 		require.Equal(t, []string{"acme", "globex"}, f.servedKeys())
 	})
-	runAroundActivation(t, "created again", func(t *testing.T, f upgradeFixture) {
+	runFromVersion7(t, "created again", func(t *testing.T, f upgradeFixture) {
 		f.apply(endSchedule(dev, "acme", 1))
 		f.apply(fsm.DeleteFlag{Scope: dev, Key: "trial"})
 		deletion, recreated := f.state().Index(), f
@@ -150,7 +148,7 @@ func TestEndDates_LostWithDeletedFlag(t *testing.T) {
 		requireRejected(t, err, model.KindConflict, "revision")
 	})
 	for _, isRecreated := range []bool{false, true} {
-		runAroundActivation(t, fmt.Sprint("files ", isRecreated), func(t *testing.T, f upgradeFixture) {
+		runFromVersion7(t, fmt.Sprint("files ", isRecreated), func(t *testing.T, f upgradeFixture) {
 			f.apply(endSchedule(dev, "acme", 1))
 			f.apply(fsm.DeleteFlag{Scope: dev, Key: "trial"})
 			if isRecreated {
@@ -169,7 +167,7 @@ func TestEndDates_LostWithDeletedFlag(t *testing.T) {
 			require.Equal(t, []string{"acme", "globex"}, f.servedKeys())
 		})
 	}
-	runAroundActivation(t, "put", func(t *testing.T, f upgradeFixture) {
+	runFromVersion7(t, "put", func(t *testing.T, f upgradeFixture) {
 		f.apply(endSchedule(dev, "acme", 1))
 		f.apply(fsm.DeleteFlag{Scope: dev, Key: "trial"})
 		f.upgrade()
@@ -179,7 +177,7 @@ func TestEndDates_LostWithDeletedFlag(t *testing.T) {
 		f.mustPut(dev, trialFlag(t, `"globex"`))
 		require.Equal(t, []string{"globex"}, f.servedKeys())
 	})
-	runAroundActivation(t, "had no schedule", func(t *testing.T, f upgradeFixture) {
+	runFromVersion7(t, "had no schedule", func(t *testing.T, f upgradeFixture) {
 		f.apply(fsm.DeleteFlag{Scope: dev, Key: "trial"})
 		f.upgrade()
 		f.accepted(f.restore(&writeOptions{DryRun: true}))

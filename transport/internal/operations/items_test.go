@@ -1,7 +1,6 @@
 package operations_test
 
 import (
-	"errors"
 	"slices"
 	"testing"
 
@@ -71,52 +70,26 @@ func TestItemsAfter_ReturnsItemAsOfWrite(t *testing.T) {
 	require.Nil(t, f.Items.After(flagRef(staging, "pay"), created).FlagState())
 }
 
-func TestEditMembers_WorksAtEveryStateVersion(t *testing.T) {
+func TestEditMembers_WarnsAndRejects(t *testing.T) {
 	t.Parallel()
-	for _, version := range []int{2, fsm.StateVersion} {
-		f := newFixtureAtVersion(t, version)
-		f.apply(fsm.PutSegment{Scope: dev, Segment: segmentOfKeys("beta", "007", "b")})
-		edit := func(scope model.Scope, key string, add, remove []string) (*hoistv1.Receipt, error) {
-			return f.editMembers(f.request(f.admin), scope, key, add, remove)
-		}
-		warnings := f.accepted(edit(dev, "beta", []string{"c "}, []string{"7", "b"})).GetWarnings()
-		requireLines(t, 1, warnings, `1 of the keys to remove are not in the include list, such as "7"`)
-		requireLines(t, 1, warnings, `/add/0: "c "`)
-		requireLines(t, 0, f.accepted(edit(dev, "beta", []string{"c"}, []string{"c "})).GetWarnings(), `"c "`)
-		record, _ := f.env(dev).Segment("beta")
-		require.Equal(t, []string{"007", "c"}, record.Segment().Include)
-
-		_, err := edit(dev, "unknown", []string{"a"}, nil)
-		requireRejected(t, err, model.KindNotFound, "unknown")
-		_, err = edit(missingScope, "beta", []string{"a"}, nil)
-		requireRejected(t, err, model.KindNotFound, "missing")
-		_, err = edit(dev, "beta", []string{"a"}, []string{"a"})
-		requireRejected(t, err, model.KindInvalid, "")
+	f := newFixture(t)
+	f.apply(fsm.PutSegment{Scope: dev, Segment: segmentOfKeys("beta", "007", "b")})
+	edit := func(scope model.Scope, key string, add, remove []string) (*hoistv1.Receipt, error) {
+		return f.editMembers(f.request(f.admin), scope, key, add, remove)
 	}
-}
-
-func TestEditMembers_KeepsConcurrentEditOnceClusterIsUpgraded(t *testing.T) {
-	t.Parallel()
-	f := newFixtureAtVersion(t, 2)
-	f.apply(fsm.PutSegment{Scope: dev, Segment: segmentOfKeys("beta", "a")})
-	add := func(key string) (*hoistv1.Receipt, error) {
-		f.node.beforePropose = func(*fsm.Proposal) error {
-			f.apply(fsm.PutSegment{Scope: dev, Segment: segmentOfKeys("beta", "before-"+key)})
-			return nil
-		}
-		return f.editMembers(f.request(f.admin), dev, "beta", []string{key}, nil)
-	}
-	_, err := add("b")
-	requireRejected(t, err, model.KindConflict, "")
-	f.node.readIndex = func() error {
-		f.applyAsSystem(fsm.RaiseVersion{Version: fsm.StateVersion})
-		return nil
-	}
-	f.accepted(add("c"))
-	f.node.readIndex = func() error { return errors.New("an upgraded cluster needs no read") }
-	f.accepted(add("d"))
+	warnings := f.accepted(edit(dev, "beta", []string{"c "}, []string{"7", "b"})).GetWarnings()
+	requireLines(t, 1, warnings, `1 of the keys to remove are not in the include list, such as "7"`)
+	requireLines(t, 1, warnings, `/add/0: "c "`)
+	requireLines(t, 0, f.accepted(edit(dev, "beta", []string{"c"}, []string{"c "})).GetWarnings(), `"c "`)
 	record, _ := f.env(dev).Segment("beta")
-	require.Equal(t, []string{"before-d", "d"}, record.Segment().Include)
+	require.Equal(t, []string{"007", "c"}, record.Segment().Include)
+
+	_, err := edit(dev, "unknown", []string{"a"}, nil)
+	requireRejected(t, err, model.KindNotFound, "unknown")
+	_, err = edit(missingScope, "beta", []string{"a"}, nil)
+	requireRejected(t, err, model.KindNotFound, "missing")
+	_, err = edit(dev, "beta", []string{"a"}, []string{"a"})
+	requireRejected(t, err, model.KindInvalid, "")
 }
 
 func TestLintWarnings_CoverDefinitionsWithoutStoredFindings(t *testing.T) {

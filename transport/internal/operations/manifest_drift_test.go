@@ -170,11 +170,9 @@ func TestManifestApply_RecordsMatchingItemOnce(t *testing.T) {
 func TestManifestApply_TakesRecordFromOlderStateVersion(t *testing.T) {
 	t.Parallel()
 	f := newFixtureAtVersion(t, stateversion.FileRecords-1)
-	f.runTierStep(t, "plain a a")
+	f.applyFilesWithoutRecord(tieredFlag(t, "a a"))
 	f.runTierStep(t, "edit b a")
-	_, err := f.tryKeepingDrift(manifestOfFlags())
-	requireProblemAt(t, err, "/keepDrift", "hoist cluster finalize")
-	f.applyAsSystem(fsm.RaiseVersion{Version: stateversion.FileRecords})
+	f.upgrade()
 	requireLines(t, 1, f.runTierStep(t, "merge a c"), `"edit b a"`)
 	require.Equal(t, "b c", f.servedTiers())
 }

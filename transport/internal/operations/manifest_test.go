@@ -138,17 +138,6 @@ func TestManifestApply_AsChangeRequest(t *testing.T) {
 	require.Equal(t, "cart", fsm.TargetOf(f.storedChange(id).Commands()[0]).Key)
 }
 
-func TestManifestApply_WorksAtOlderStateVersions(t *testing.T) {
-	t.Parallel()
-	for _, version := range []int{1, 2} {
-		f := newFixtureAtVersion(t, version)
-		f.mustApplyFiles(dev, manifestOfFlags(booleanFlag(t, "pay")))
-		require.NotEmpty(t,
-			f.mustApplyFiles(dev, manifestOfFlags(booleanFlag(t, "cart")), &writeOptions{ChangeTitle: "sync"}).GetReceipt().GetChangeId())
-		require.Len(t, f.env(dev).Flags(), 1)
-	}
-}
-
 func TestManifest_RejectsInvalidFiles(t *testing.T) {
 	t.Parallel()
 	f := newFixture(t)

@@ -2,7 +2,6 @@ package operations_test
 
 import (
 	"fmt"
-	"slices"
 	"testing"
 	"time"
 
@@ -187,19 +186,6 @@ func TestFlagEncoder_FollowsRollout(t *testing.T) {
 	require.Equal(t, "Rolled back", f.listedFlag("shop").GetServes())
 	f.putFlags(dev, flagServing(t, "shop", "on"))
 	require.Equal(t, "Everyone", f.listedFlag("shop").GetServes())
-}
-
-func TestChangeView_ListsOnlyActionsOfStateVersion(t *testing.T) {
-	t.Parallel()
-	for _, version := range []int{6, 7} {
-		f := newFixtureAtVersion(t, version)
-		id := f.openChangeOf(dev, fsm.PutFlag{Scope: dev, Flag: flagServing(t, "later", "on")})
-		f.scheduleChangeAt(id, time.Now().Add(time.Hour))
-		allowed := f.viewChange(id, nil).AllowedActions()
-		require.Contains(t, allowed, "cancel")
-		require.Equal(t, version == 7, slices.Contains(allowed, "reject"), version)
-		require.Equal(t, version == 7, slices.Contains(allowed, "request-changes"), version)
-	}
 }
 
 func TestChangeView_ReviewPermissionMatchesApproval(t *testing.T) {

@@ -10,7 +10,6 @@ import (
 	"github.com/hoistflags/hoist/evaluator"
 	"github.com/hoistflags/hoist/fsm"
 	"github.com/hoistflags/hoist/fsm/model"
-	"github.com/hoistflags/hoist/fsm/replay/stateversion"
 	hoistv1 "github.com/hoistflags/hoist/transport/api/hoist/v1"
 	"github.com/hoistflags/hoist/transport/auth"
 	"github.com/hoistflags/hoist/transport/internal/operations"
@@ -62,11 +61,7 @@ func TestPutFlagWithEnds_OneApprovalCoversTargetAndEnd(t *testing.T) {
 
 func TestPutFlagWithEnds_SetsKeepsAndDeletesDates(t *testing.T) {
 	t.Parallel()
-	t.Run("as schedules", func(t *testing.T) { checkTargetEnds(t, newFixtureAtVersion(t, stateversion.TargetEnds)) })
-	t.Run("in the definition", func(t *testing.T) { checkTargetEnds(t, newFixture(t)) })
-}
-
-func checkTargetEnds(t *testing.T, f *fixture) {
+	f := newFixture(t)
 	at := timestamppb.New(time.Now().Add(time.Hour))
 	put := func(options *hoistv1.WriteOptions, ends ...*hoistv1.TargetEnd) (*hoistv1.Receipt, error) {
 		return f.Items.PutFlagWithEnds(t.Context(), f.request(f.admin, options), dev, trialFlag(t, `"acme"`), ends)
@@ -96,16 +91,13 @@ func checkTargetEnds(t *testing.T, f *fixture) {
 
 func TestPutFlagWithEnds_RejectsInvalidRequests(t *testing.T) {
 	t.Parallel()
-	f := newFixtureAtVersion(t, stateversion.TargetEnds)
+	f := newFixture(t)
 	flag, end := trialFlag(t, `"acme"`), &hoistv1.TargetEnd{Key: "acme", At: timestamppb.New(hoursAhead(1))}
 	put := func(options *writeOptions, ends ...*hoistv1.TargetEnd) error {
 		_, err := f.Items.PutFlagWithEnds(t.Context(), f.request(f.admin, options), dev, flag, ends)
 		return err
 	}
 	requireProblemAt(t, put(nil, end, end), "/targetEnds/1/key", `"acme" is listed twice`)
-	named := &writeOptions{ChangeTitle: "trial", NamedPaths: []string{"default"}}
-	requireProblemAt(t, put(named, end), "/write/namedPaths", "cannot be combined with targetEnds")
-	require.NoError(t, put(named))
 	flag.Off = "unknown"
 	requireProblemAt(t, put(nil, end), "/off", "unknown")
 }

@@ -148,28 +148,26 @@ func TestVersion_MatchesRevisionAndKind(t *testing.T) {
 
 func TestRestore_ReadsArchivedVersions(t *testing.T) {
 	t.Parallel()
-	for version, verbSuffix := range map[int]string{4: ".put", fsm.StateVersion: ".restore"} {
-		f, _, _ := newFixtureWithLedgers(t, version)
-		flags := putCheckoutVersions(f, 1)
-		deleted := f.apply(fsm.DeleteFlag{Scope: dev, Key: "checkout"}).Revision
-		putCheckoutVersions(f, 22)
-		segments := putBetaVersions(f, 22)
-		for item, revision := range map[operations.ItemRef]uint64{checkoutFlagRef: flags[0], betaSegmentRef: segments[0]} {
-			_, err := f.Items.Restore(t.Context(), f.request(f.admin), item, revision)
-			require.NoError(t, err)
-			old, err := f.Items.Version(f.env(dev), item, revision)
-			require.NoError(t, err)
-			now := f.env(dev).History(item.Object, item.Key)[0]
-			require.Equal(t, string(old.Record), string(now.Record))
-			require.Equal(t, string(item.Object)+verbSuffix, now.Verb)
-		}
-		_, err := f.Items.Restore(t.Context(), f.request(f.admin), betaSegmentRef, segments[20])
+	f, _, _ := newFixtureWithLedgers(t, fsm.StateVersion)
+	flags := putCheckoutVersions(f, 1)
+	deleted := f.apply(fsm.DeleteFlag{Scope: dev, Key: "checkout"}).Revision
+	putCheckoutVersions(f, 22)
+	segments := putBetaVersions(f, 22)
+	for item, revision := range map[operations.ItemRef]uint64{checkoutFlagRef: flags[0], betaSegmentRef: segments[0]} {
+		_, err := f.Items.Restore(t.Context(), f.request(f.admin), item, revision)
 		require.NoError(t, err)
-		require.Equal(t, "segment.restore", f.env(dev).History(model.ObjectSegment, "beta")[0].Verb, "the state has this version")
-		for _, revision := range []uint64{flags[0] - 1, deleted} {
-			_, err := f.Items.Restore(t.Context(), f.request(f.admin), checkoutFlagRef, revision)
-			requireRejected(t, err, model.KindNotFound, "flag.restore")
-		}
+		old, err := f.Items.Version(f.env(dev), item, revision)
+		require.NoError(t, err)
+		now := f.env(dev).History(item.Object, item.Key)[0]
+		require.Equal(t, string(old.Record), string(now.Record))
+		require.Equal(t, string(item.Object)+".restore", now.Verb)
+	}
+	_, err := f.Items.Restore(t.Context(), f.request(f.admin), betaSegmentRef, segments[20])
+	require.NoError(t, err)
+	require.Equal(t, "segment.restore", f.env(dev).History(model.ObjectSegment, "beta")[0].Verb, "the state has this version")
+	for _, revision := range []uint64{flags[0] - 1, deleted} {
+		_, err := f.Items.Restore(t.Context(), f.request(f.admin), checkoutFlagRef, revision)
+		requireRejected(t, err, model.KindNotFound, "flag.restore")
 	}
 }
 

@@ -271,13 +271,11 @@ func TestWriteAsChange_NamingValueAgainResolvesItsConflict(t *testing.T) {
 	require.Equal(t, []string{"web"}, f.storedFlag(dev, "pay").Tags)
 }
 
-func TestWriteAsChange_StoresNamedPathsOnceClusterSupportsThem(t *testing.T) {
+func TestWriteAsChange_StoresNamedPaths(t *testing.T) {
 	t.Parallel()
-	for version, want := range map[int][]string{fsm.OldestStateVersion: nil, fsm.StateVersion: {"flag/pay/default"}} {
-		f := newFixtureAtVersion(t, version)
-		id := f.mustPut(dev, booleanFlag(t, "pay"), &writeOptions{ChangeTitle: "launch", NamedPaths: []string{"default"}}).GetChangeId()
-		require.Equal(t, want, f.storedChange(id).Named)
-	}
+	f := newFixture(t)
+	id := f.mustPut(dev, booleanFlag(t, "pay"), &writeOptions{ChangeTitle: "launch", NamedPaths: []string{"default"}}).GetChangeId()
+	require.Equal(t, []string{"flag/pay/default"}, f.storedChange(id).Named)
 }
 
 func TestScheduledWrite_KeepsTitleAndReasonApart(t *testing.T) {

@@ -138,15 +138,9 @@ func TestGuardedWrite_WritesNothingIfGuardCannotRun(t *testing.T) {
 
 func TestGuardedWrite_NeedsSupportUnlessGuardIsOff(t *testing.T) {
 	t.Parallel()
-	old := newFixtureAtVersion(t, 3)
-	_, err := old.tryPut(dev, booleanFlag(t, "pay"), guardedWrite())
-	require.ErrorContains(t, err, "version")
-	require.Empty(t, old.node.proposals)
-	old.mustPut(dev, booleanFlag(t, "pay"), &writeOptions{Guard: "off"})
-
 	f := newFixture(t) // its Plans cannot test metrics
 	f.apply(fsm.PutTemplate{Scope: dev, Template: decodeTemplateJSON(t, globalMetricTemplate("standard", true))})
-	_, err = f.tryPut(dev, booleanFlag(t, "pay"), guardedWrite())
+	_, err := f.tryPut(dev, booleanFlag(t, "pay"), guardedWrite())
 	requireRejected(t, err, apierror.KindUnimplemented, "cannot guard writes")
 	f.accepted(f.Environments.Create(t.Context(), f.request(f.admin, &writeOptions{Guard: "off"}), "qa", ""))
 

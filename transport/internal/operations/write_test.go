@@ -17,9 +17,9 @@ import (
 	"github.com/hoistflags/hoist/transport/source"
 )
 
-func TestWrite_AppliesOnceAtEveryStateVersion(t *testing.T) {
+func TestWrite_AppliesOnceAtEveryLiveVersion(t *testing.T) {
 	t.Parallel()
-	for version := fsm.OldestStateVersion; version <= fsm.StateVersion; version++ {
+	for version := fsm.OldestLiveVersion; version <= fsm.StateVersion; version++ {
 		f := newFixtureAtVersion(t, version)
 		require.Equal(t, version, f.state().ClusterVersion())
 		f.putFlags(dev, booleanFlag(t, "other"))
@@ -235,7 +235,7 @@ func TestNewMessageRequest_IdentifiesWriteByContent(t *testing.T) {
 
 func TestWrite_RetriesInterruptedLargeWriteAfterUpgrade(t *testing.T) {
 	t.Parallel()
-	f := newFixtureAtVersion(t, 2) // version 3 splits writes differently
+	f := newFixtureAtVersion(t, fsm.OldestLiveVersion)
 	segment := segmentOfKeys("large")
 	for i := range 1000 {
 		segment.Include = append(segment.Include, fmt.Sprintf("%0200d", i))
@@ -253,7 +253,7 @@ func TestWrite_RetriesInterruptedLargeWriteAfterUpgrade(t *testing.T) {
 	requireRejected(t, err, model.KindNoQuorum, "")
 	require.NotEmpty(t, f.node.proposals)
 	f.node.beforePropose = nil
-	f.applyAsSystem(fsm.RaiseVersion{Version: 3})
+	f.applyAsSystem(fsm.RaiseVersion{Version: fsm.StateVersion})
 	f.accepted(put())
 	record, _ := f.env(dev).Segment("large")
 	require.Len(t, record.Segment().Include, 1000)

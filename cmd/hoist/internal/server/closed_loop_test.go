@@ -20,7 +20,6 @@ import (
 	"github.com/hoistflags/hoist/cmd/hoist/internal/hoisttest"
 	"github.com/hoistflags/hoist/fsm"
 	"github.com/hoistflags/hoist/fsm/model"
-	"github.com/hoistflags/hoist/fsm/replay/stateversion"
 )
 
 // The closed-loop test runs seeded releases through the real CLI, and computes the metrics from what users are served. See "The closed
@@ -89,9 +88,10 @@ var faultsOfVersion5 = map[symptom]uint64{
 const defaultLoopSeeds = 16
 
 // TestClosedLoop_KeepsSafetyAndProgress_Long runs the seeds from HOIST_COMBINATIONS_SEED on: a fixed number, or for
-// HOIST_COMBINATIONS_DURATION. HOIST_COMBINATIONS_VERSION selects an earlier state version.
+// HOIST_COMBINATIONS_DURATION.
 func TestClosedLoop_KeepsSafetyAndProgress_Long(t *testing.T) {
-	first, count, version := uint64(1), uint64(defaultLoopSeeds), fsm.StateVersion
+	const version = fsm.StateVersion
+	first, count := uint64(1), uint64(defaultLoopSeeds)
 	if testing.Short() {
 		count /= 4
 	}
@@ -106,27 +106,20 @@ func TestClosedLoop_KeepsSafetyAndProgress_Long(t *testing.T) {
 		duration, err = time.ParseDuration(text)
 		require.NoError(t, err, "HOIST_COMBINATIONS_DURATION")
 	}
-	if text := os.Getenv("HOIST_COMBINATIONS_VERSION"); text != "" {
-		version, err = strconv.Atoi(text)
-		require.NoError(t, err, "HOIST_COMBINATIONS_VERSION")
-	}
 	cli, found := startCLIBridge(t), map[symptom][]uint64{}
 	seed, began := first, time.Now()
 	for ; seed-first < count || time.Since(began) < duration; seed++ {
-		loops := []*closedLoop{runLoop(t, cli, seed, version)}
-		if version >= stateversion.GuardVerdicts {
-			loops = append(loops, runScenario(t, cli, seed, version, (*closedLoop).releaseAroundIncidents))
-		}
-		if version >= stateversion.StagedReverts {
-			loops = append(loops, runScenario(t, cli, seed, version, (*closedLoop).releaseFromSeveralTeams))
-			loops = append(loops, runScenario(t, cli, seed, version, releaseWithLateData(seed)))
-			loops = append(loops, runScenario(t, cli, seed, version, releaseInDoubt(seed)))
+		loops := []*closedLoop{
+			runLoop(t, cli, seed, version),
+			runScenario(t, cli, seed, version, (*closedLoop).releaseAroundIncidents),
+			runScenario(t, cli, seed, version, (*closedLoop).releaseFromSeveralTeams),
+			runScenario(t, cli, seed, version, releaseWithLateData(seed)),
+			runScenario(t, cli, seed, version, releaseInDoubt(seed)),
 		}
 		for _, l := range loops {
 			for s := range l.violations {
-				tolerated := version <= 5 && faultsOfVersion5[s] > 0
-				if found[s] = append(found[s], seed); len(found[s]) == 1 && !tolerated {
-					t.Errorf("seed %d at state version %d violates %q:\n%s", seed, version, s, l.transcript.String())
+				if found[s] = append(found[s], seed); len(found[s]) == 1 {
+					t.Errorf("seed %d violates %q:\n%s", seed, s, l.transcript.String())
 				}
 			}
 			if count == 1 && seed == first {

@@ -98,10 +98,10 @@ func readBindings(t *testing.T, bindings string) *signon.Workloads {
 }
 
 // startPublishers founds a cluster of the servers a, b and c, which all have the same bindings.
-func startPublishers(t *testing.T, version int, bindings string) *publisherCluster {
+func startPublishers(t *testing.T, bindings string) *publisherCluster {
 	c := &publisherCluster{sharedLog: &sharedLog{store: fsm.NewStore()}, t: t, dir: t.TempDir(), servers: map[string]*publisherServer{}}
 	c.apply(fsm.BootstrapCommands("a", "cluster", "epoch")[0])
-	c.apply(fsm.RaiseVersion{Version: version})
+	c.apply(fsm.RaiseVersion{Version: fsm.StateVersion})
 	names := []string{"a", "b", "c"}
 	for _, name := range names {
 		c.servers[name] = &publisherServer{publisherCluster: c, cancel: func() {}}
@@ -161,19 +161,9 @@ func (c *publisherCluster) bindings() string {
 	return strings.Join(list, " ")
 }
 
-func TestBindingsPublisher_WaitsForClusterVersion(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		c := startPublishers(t, 5, "deploy:editor")
-		require.Empty(t, c.bindings())
-		require.Contains(t, c.log.String(), "needs cluster version 6")
-		c.apply(fsm.RaiseVersion{Version: 6})
-		require.Equal(t, "deploy:editor", c.bindings())
-	})
-}
-
 func TestBindingsPublisher_UnchangedFileWritesNothing(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c := startPublishers(t, fsm.StateVersion, "deploy:editor")
+		c := startPublishers(t, "deploy:editor")
 		require.Equal(t, "deploy:editor", c.bindings())
 		revision := c.store.State().Index()
 		c.restart("a", "deploy:editor")
@@ -245,7 +235,7 @@ func TestBindingsPublisher_PublishesOnlyIntendedFiles(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
-				c := startPublishers(t, fsm.StateVersion, old)
+				c := startPublishers(t, old)
 				require.Equal(t, old, c.bindings())
 				scenario.run(c)
 				require.Equal(t, scenario.want, c.bindings())
@@ -256,7 +246,7 @@ func TestBindingsPublisher_PublishesOnlyIntendedFiles(t *testing.T) {
 
 func TestDescribeBindingsDifference_NamesEachKind(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		state := startPublishers(t, fsm.StateVersion, "deploy:editor review:viewer").store.State()
+		state := startPublishers(t, "deploy:editor review:viewer").store.State()
 		require.Empty(t, describeBindingsDifference(readBindings(t, "review:viewer deploy:editor"), state))
 		require.Equal(t, "deploy has other permissions, release is only in the file, review is only in the cluster",
 			describeBindingsDifference(readBindings(t, "deploy:admin release:editor"), state))

@@ -114,8 +114,8 @@ func describeMissingLeader(s *hoistv1.ClusterStatusResponse) string {
 	return s.GetNodeName() + " sees no leader: it is cut off, or too few servers are running"
 }
 
-// describeUpgrade returns the upgrade status. A server reports "complete" if it knows of no newer cluster version, which the previous release
-// never does, so the members' releases decide.
+// describeUpgrade returns the upgrade status. A server reports "complete" if it knows of no newer cluster version, which the previous
+// release never does, so the members' releases decide.
 func describeUpgrade(s *hoistv1.ClusterStatusResponse) string {
 	var releases []string
 	for _, m := range s.GetMembers() {

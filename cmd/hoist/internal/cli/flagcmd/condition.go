@@ -11,6 +11,8 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/Masterminds/semver/v3"
+
 	"github.com/hoistflags/hoist/cmd/hoist/internal/output"
 	"github.com/hoistflags/hoist/evaluator"
 	"github.com/hoistflags/hoist/evaluator/stringop"
@@ -31,8 +33,6 @@ var (
 	// symbolPattern matches a comparison with a symbol, which needs no spaces.
 	symbolPattern = regexp.MustCompile(`^\s*((?i:not\s+)?[^\s=!<>~≤≥≠]+)\s*([=!<>~≤≥≠]+)(.*)$`)
 	datePattern   = regexp.MustCompile(`^\d{4}-\d\d-\d\d$`)
-	// versionPattern matches versions that are not also numbers.
-	versionPattern = regexp.MustCompile(`^([vV]\d+(\.\d+)*|\d+(\.\d+){2})([-+]\S+)?$`)
 	// roundedPattern matches versions that a number would turn into another version, as 3.10 into 3.1.
 	roundedPattern = regexp.MustCompile(`^\d+\.\d+0$`)
 	// thousandsPattern matches a number with thousands separators, which would be read as a list.
@@ -241,7 +241,7 @@ func cutOperator(text string) (clause evaluator.Clause, rest string) {
 func adaptComparison(clause *evaluator.Clause, value string) {
 	switch operator := clause.Operator; {
 	case !slices.Contains(thresholdOperators, operator):
-	case isTaggedVersion(value), versionPattern.MatchString(value) && namesVersion(clause.Attribute):
+	case isTaggedVersion(value), isVersion(value) && namesVersion(clause.Attribute):
 		clause.Operator = "semver-" + operator
 	case datePattern.MatchString(value) && operator == evaluator.OpLess:
 		clause.Operator = evaluator.OpBefore
@@ -256,7 +256,7 @@ func checkThreshold(clause evaluator.Clause, value string) error {
 		return nil
 	}
 	switch {
-	case versionPattern.MatchString(value), namesVersion(clause.Attribute) && roundedPattern.MatchString(value):
+	case isVersion(value), namesVersion(clause.Attribute) && roundedPattern.MatchString(value):
 		return fmt.Errorf("%s compares numbers; for the version %s, use semver-%[1]s", clause.Operator, value)
 	case datePattern.MatchString(value):
 		return fmt.Errorf("%s compares numbers; for the date %s, use before or after", clause.Operator, value)
@@ -269,9 +269,26 @@ func checkThreshold(clause evaluator.Clause, value string) error {
 	return nil
 }
 
+// parseVersion returns a version in its normal form, such as 3.2.0 for v3.2, and its numbers as they were typed.
+func parseVersion(text string) (normal, numbers string, ok bool) {
+	version, err := semver.NewVersion(strings.TrimPrefix(text, "V"))
+	if err != nil {
+		return "", "", false
+	}
+	numbers, _, _ = strings.Cut(strings.ReplaceAll(strings.TrimLeft(text, "vV"), "+", "-"), "-")
+	return version.String(), numbers, true
+}
+
+// isVersion reports whether text is a version that is not also a number or a date: it has a leading v, or all three numbers.
+func isVersion(text string) bool {
+	_, numbers, _ := parseVersion(text)
+	return isTaggedVersion(text) || strings.Count(numbers, ".") == 2
+}
+
 // isTaggedVersion reports whether text is a version with a leading v.
 func isTaggedVersion(text string) bool {
-	return versionPattern.MatchString(text) && strings.ContainsAny(text[:1], "vV")
+	_, _, ok := parseVersion(text)
+	return ok && strings.ContainsAny(text[:1], "vV")
 }
 
 func namesVersion(attribute string) bool {
@@ -342,8 +359,14 @@ func setClauseValues(clause *evaluator.Clause, values []conditionValue) {
 			if datePattern.MatchString(text) {
 				text += "T00:00:00Z"
 			}
-		case strings.HasPrefix(operator, "semver-") && isTaggedVersion(text):
-			text, clause.As = text[1:], evaluator.AsTaggedVersion
+		case strings.HasPrefix(operator, "semver-"):
+			if isTaggedVersion(text) {
+				text, clause.As = text[1:], evaluator.AsTaggedVersion
+			}
+			// Leading zeros stay for checkClause to reject, because the rule would not match attributes that have them.
+			if normal, numbers, ok := parseVersion(text); ok && strings.HasPrefix(normal, numbers) {
+				text = normal
+			}
 		case clause.Attribute == merge.TargetAttribute && slices.Contains(numberOperators, operator): // a targeting key is a string
 			clause.As = evaluator.AsNumber
 		}

@@ -16,7 +16,8 @@ func TestParseCondition_BuildsClause(t *testing.T) {
 		`org in "A, B and C","5"" x"`:  `{"attribute":"org","operator":"in","values":["A, B and C","5\" x"]}`,
 		`zip in 01067,10115`:           `{"attribute":"zip","operator":"in","values":["01067","10115"],"coerce":true}`,
 		`age gte 18`:                   `{"attribute":"age","operator":"gte","values":[18]}`,
-		`app semver-gte 3.2`:           `{"attribute":"app","operator":"semver-gte","values":["3.2"]}`,
+		`app semver-gte 3.2`:           `{"attribute":"app","operator":"semver-gte","values":["3.2.0"]}`,
+		`app < V4-RC.1`:                `{"attribute":"app","operator":"semver-lt","values":["4.0.0-RC.1"],"as":"tagged-version"}`,
 		`t after 2030-01-01T00:00:00Z`: `{"attribute":"t","operator":"after","values":["2030-01-01T00:00:00Z"],"coerce":true}`,
 		`id matches ^a{1,3}$`:          `{"attribute":"id","operator":"matches","values":["^a{1,3}$"]}`,
 		`email not exists`:             `{"attribute":"email","operator":"exists","negate":true}`,
@@ -62,6 +63,7 @@ func TestParseCondition_RejectsMalformedText(t *testing.T) {
 		`plan in pro and country in DE`: "one --if for each condition",
 		`age gt NaN`:                    "needs numbers",
 		`app semver-gte new`:            "not a semantic version",
+		`app_version >= 24.04.1`:        "not a semantic version",
 		`email exists true`:             "does not accept values",
 		`id share 10%`:                  "hoist flag edit",
 	} {

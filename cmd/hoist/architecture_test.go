@@ -68,8 +68,12 @@ var restrictions = []restriction{
 	// Evaluation, the state machine, importers and the statistics give the same result on every server.
 	{folder: "evaluator", modules: []string{strictJSONModule, "github.com/twmb/murmur3"}, pure: true},
 	{folder: "fsm", imports: packagesBelowState, modules: []string{strictJSONModule, "github.com/klauspost/compress"}, pure: true},
-	{folder: "internal/importer", imports: []string{"evaluator", "fsm", "internal/importer", "internal/manifest"},
-		modules: []string{strictJSONModule}, pure: true},
+	{
+		folder:  "internal/importer",
+		imports: []string{"evaluator", "fsm", "internal/format/charset", "internal/importer", "internal/manifest"},
+		modules: []string{strictJSONModule},
+		pure:    true,
+	},
 	{folder: "internal/importer/cloudbees"}, // it reads and writes YAML files
 	{folder: "internal/experiment/outcomes", imports: []string{"fsm/model"}, modules: noImports, pure: true},
 	{folder: "internal/experiment/sequential", imports: []string{"fsm", "internal/experiment/statistics"}, modules: noImports, pure: true},

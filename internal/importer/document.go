@@ -15,6 +15,7 @@ import (
 	"github.com/go-json-experiment/json/jsontext"
 
 	"github.com/hoistflags/hoist/evaluator"
+	"github.com/hoistflags/hoist/internal/format/charset"
 	"github.com/hoistflags/hoist/internal/manifest"
 )
 
@@ -26,7 +27,7 @@ type Raw = jsontext.Value
 
 // asJSON converts a JSON or YAML file in any supported encoding to JSON. For schema, see System.Schema.
 func asJSON(file []byte, schema reflect.Type) ([]byte, error) {
-	if file = manifest.Text(file); Raw(file).IsValid() {
+	if file = charset.Decode(file); Raw(file).IsValid() {
 		return file, nil
 	}
 	value, err := manifest.ValueFor(file, schema)

@@ -8,7 +8,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/hoistflags/hoist/internal/manifest"
+	"github.com/hoistflags/hoist/internal/format/charset"
 )
 
 // kubernetesResource is a Kubernetes object. flagd and GO Feature Flag usually keep their files in such objects.
@@ -90,7 +90,7 @@ var (
 
 // resourcesIn returns the Kubernetes objects in a file, or nil if it contains anything else.
 func resourcesIn(file []byte) (all []kubernetesResource) {
-	text := string(manifest.Text(file))
+	text := string(charset.Decode(file))
 	if !strings.Contains(text, "apiVersion") {
 		return nil
 	}

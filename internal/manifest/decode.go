@@ -10,6 +10,8 @@ import (
 	"strings"
 
 	"go.yaml.in/yaml/v4"
+
+	"github.com/hoistflags/hoist/internal/format/charset"
 )
 
 // Field is one field of a mapping, with its value and line.
@@ -22,7 +24,7 @@ type Field struct {
 // Fields returns the fields of a file that contains one mapping, such as a server's config file, in file order. An empty file has none,
 // and duplicate keys are returned twice. The error is a *SyntaxError.
 func Fields(data []byte) ([]Field, error) {
-	root, err := parseFirstDocument(Text(data))
+	root, err := parseFirstDocument(charset.Decode(data))
 	if err != nil || root == nil {
 		return nil, err
 	}
@@ -42,7 +44,7 @@ func Fields(data []byte) ([]Field, error) {
 
 // Decode decodes a file into a Go value and rejects unknown fields. An empty file leaves the value unchanged. The error is a *SyntaxError.
 func Decode(data []byte, into any) error {
-	root, err := parseFirstDocument(Text(data))
+	root, err := parseFirstDocument(charset.Decode(data))
 	if err != nil || root == nil {
 		return err
 	}

@@ -15,18 +15,17 @@ import (
 	"github.com/hoistflags/hoist/internal/format/shortform"
 )
 
-// This file is the fast path for large files. The YAML library uses one core and allocates a node per token, so a file that consists of
-// simple lists is split into items, which are parsed in parallel and without nodes. The result is always the same as the library's: an item
-// that is unusual or has a finding goes to the library, and so does the whole file if an item cannot be parsed in isolation. FuzzPlain
-// checks that both paths agree.
+// This file is the fast path for large files in JSON syntax. The YAML library uses one core and allocates a node per token, so the JSON
+// library splits such a file into items, which are parsed in parallel and without nodes. The result is always the same as the YAML
+// library's: an item that is unusual or has a finding goes to that library, and so does the whole file if an item cannot be parsed in
+// isolation. FuzzFastPath checks that both paths agree.
 
 // listItem is one flag, segment or schedule of a file.
 type listItem struct {
-	kind   model.ObjectKind
-	index  int      // index in its list
-	start  position // after its dash, or at its opening brace
-	text   []byte   // source lines
-	isJSON bool     // the file is in JSON syntax
+	kind  model.ObjectKind
+	index int      // index in its list
+	start position // at its opening brace
+	text  []byte
 
 	// Parsing sets one of these, or none if the item cannot be parsed in isolation.
 	flag    *evaluator.Flag
@@ -36,18 +35,13 @@ type listItem struct {
 
 // parseFastPath parses a source item by item. If it returns false, it has added nothing and the library must parse the whole source.
 func (p *parser) parseFastPath(data []byte) bool {
-	data = trimBOM(data)
-	if !isPrintable(data) {
+	if !bytes.HasPrefix(bytes.TrimLeft(data, " \r\n"), []byte("{")) || !isPrintable(data) {
 		return false
 	}
 	if bytes.IndexByte(data, '\r') >= 0 {
 		data = bytes.ReplaceAll(data, []byte("\r\n"), []byte("\n"))
 	}
-	cut := cutItems
-	if startsWithBrace(data) {
-		cut = cutJSON
-	}
-	items, lists := cut(data)
+	items, lists := cutJSON(data)
 	if len(items) == 0 || !readItems(items) {
 		return false
 	}
@@ -86,49 +80,14 @@ func isPrintable(data []byte) bool {
 	return true
 }
 
-// cutItems splits a document into items at their dashes, and returns the kinds of its lists. It returns nil for any other document shape.
-func cutItems(data []byte) (items []listItem, lists []model.ObjectKind) {
-	number, index, dashes := 0, 0, 0 // dashes is the indentation of the current list
-	begin, end := 0, 0               // offsets of the last item in data
-	for line := range bytes.Lines(data) {
-		number, end = number+1, end+len(line)
-		rest := bytes.TrimLeft(line, " ")
-		switch indent := len(line) - len(rest); {
-		case endOfLine(rest), number == 1 && string(line) == "---\n":
-		case rest[0] == '\t':
-			return nil, nil
-		case len(lists) > 0 && hasDash(rest) && (index == 0 || indent == dashes):
-			column := len(line) - len(bytes.TrimLeft(rest[1:], " ")) + 1
-			items = append(items, listItem{kind: lists[len(lists)-1], index: index, start: position{number, column}})
-			index, dashes, begin = index+1, indent, end-len(line)
-		case indent == 0:
-			name, after, _ := bytes.Cut(line, []byte(":"))
-			kind, known := listKinds[string(name)]
-			if !known || slices.Contains(lists, kind) || !startsWithSeparator(after) || !endOfLine(bytes.TrimLeft(after, " ")) {
-				return nil, nil
-			}
-			lists, index = append(lists, kind), 0
-		case index == 0 || indent <= dashes:
-			return nil, nil
-		}
-		if index > 0 {
-			items[len(items)-1].text = data[begin:end]
-		}
-	}
-	return items, lists
-}
-
 // readItems parses items in parallel and reports whether each could be parsed in isolation.
 func readItems(items []listItem) bool {
 	var all sync.WaitGroup
 	for chunk := range slices.Chunk(items, len(items)/runtime.GOMAXPROCS(0)+1) {
 		all.Go(func() {
-			convert := new(plainReader).readItem
-			if chunk[0].isJSON {
-				convert = new(jsonReader).readItem
-			}
+			var reader jsonReader
 			for i := range chunk {
-				if !chunk[i].readPlain(convert) && !chunk[i].readNodes() {
+				if !chunk[i].readPlain(&reader) && !chunk[i].readNodes() {
 					return
 				}
 			}
@@ -139,8 +98,8 @@ func readItems(items []listItem) bool {
 }
 
 // readPlain accepts a flag or segment that has no findings. Findings need YAML nodes for their positions.
-func (it *listItem) readPlain(convert func(text []byte) ([]byte, bool)) bool {
-	switch record, ok := convert(it.text); {
+func (it *listItem) readPlain(reader *jsonReader) bool {
+	switch record, ok := reader.readItem(it.text); {
 	case bytes.Contains(record, []byte(`"if":null`)): // checkBlanks reports it
 	case ok && it.kind == model.ObjectFlag:
 		if f, _, err := shortform.DecodeFlag(record); err == nil && len(f.Check()) == 0 && len(lint.Flag(f)) == 0 {
@@ -157,10 +116,7 @@ func (it *listItem) readPlain(convert func(text []byte) ([]byte, bool)) bool {
 // readNodes parses this item alone with the YAML library.
 func (it *listItem) readNodes() bool {
 	var document yaml.Node
-	standalone := append([]byte("list:\n"), it.text...)
-	if it.isJSON {
-		standalone = slices.Concat([]byte("{list: [\n"), jsonAsYAML(it.text), []byte("]}"))
-	}
+	standalone := slices.Concat([]byte("{list: [\n"), jsonAsYAML(it.text), []byte("]}"))
 	if yaml.Load(standalone, &document) != nil {
 		return false
 	}
@@ -171,23 +127,7 @@ func (it *listItem) readNodes() bool {
 	if len(root.Content) != 2 || len(root.Content[1].Content) != 1 {
 		return false
 	}
-	if n := root.Content[1].Content[0]; it.isJSON {
-		setJSONPositions(n, it.text, it.start)
-		it.node = n
-	} else if shiftLines(n, it.start.line-2) {
-		it.node = n
-	}
-	return it.node != nil
-}
-
-// shiftLines adjusts the nodes' line numbers to their position in the file. It returns false for an omitted value, which the library
-// positions at the next token, possibly in another item.
-func shiftLines(n *yaml.Node, lines int) bool {
-	n.Line += lines
-	for _, inner := range n.Content {
-		if !shiftLines(inner, lines) {
-			return false
-		}
-	}
-	return n.Value != "" || !isNull(n)
+	it.node = root.Content[1].Content[0]
+	setJSONPositions(it.node, it.text, it.start)
+	return true
 }

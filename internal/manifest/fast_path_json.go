@@ -12,7 +12,7 @@ import (
 	"github.com/hoistflags/hoist/fsm/model"
 )
 
-// cutJSON is cutItems for a document in JSON syntax.
+// cutJSON splits a document into items, and returns the kinds of its lists. It returns nil for any other document shape.
 func cutJSON(data []byte) (items []listItem, lists []model.ObjectKind) {
 	d := jsontext.NewDecoder(bytes.NewBuffer(data), jsontext.AllowDuplicateNames(true)) // jsonReader checks the names, in parallel
 	next := func(want jsontext.Kind) bool {
@@ -41,7 +41,7 @@ func cutJSON(data []byte) (items []listItem, lists []model.ObjectKind) {
 			end := int(d.InputOffset())
 			begin := end - len(value)
 			at, counted = at.after(data[counted:begin]), begin
-			items = append(items, listItem{kind: kind, index: index, start: at, text: data[begin:end], isJSON: true})
+			items = append(items, listItem{kind: kind, index: index, start: at, text: data[begin:end]})
 		}
 		if !next(']') {
 			return nil, nil

@@ -19,7 +19,7 @@ func jsonSyntaxError(s Source) (at position, why string) {
 	if !strings.EqualFold(path.Ext(s.Name), ".json") {
 		return at, ""
 	}
-	data := trimBOM(s.Data)
+	data := s.Data
 	d := newJSONDecoder(data)
 	_, err := d.ReadValue()
 	offset := len(data) - len(bytes.TrimLeft(data[d.InputOffset():], " \t\r\n"))
@@ -55,11 +55,4 @@ func (p *parser) warnInvalidJSON(s Source) {
 			Message:  why + "; the file was read as YAML: correct it, or rename it to *.yaml",
 		})
 	}
-}
-
-func trimBOM(data []byte) []byte { return bytes.TrimPrefix(data, []byte("\ufeff")) }
-
-// startsWithBrace reports whether the fast path treats data as JSON.
-func startsWithBrace(data []byte) bool {
-	return bytes.HasPrefix(bytes.TrimLeft(trimBOM(data), " \r\n"), []byte("{"))
 }

@@ -16,6 +16,7 @@ import (
 	"github.com/hoistflags/hoist/fsm"
 	"github.com/hoistflags/hoist/fsm/definitions/lint"
 	"github.com/hoistflags/hoist/fsm/model"
+	"github.com/hoistflags/hoist/internal/format/charset"
 	"github.com/hoistflags/hoist/internal/format/planfile"
 	"github.com/hoistflags/hoist/internal/format/shortform"
 )
@@ -100,10 +101,8 @@ func (p *parser) parseSource(s Source) {
 		p.addError(position{}, "", "", "yaml.size", "the file has more than %d MiB; split it", MaxFile>>20)
 		return
 	}
+	s.Data = charset.Decode(s.Data)
 	if !p.keepNodes && p.parseFastPath(s.Data) {
-		if !startsWithBrace(s.Data) { // otherwise the fast path has checked the JSON syntax
-			p.warnInvalidJSON(s)
-		}
 		return
 	}
 	data := jsonAsYAML(s.Data)
@@ -131,7 +130,7 @@ func (p *parser) parseSource(s Source) {
 			if root.Kind == yaml.DocumentNode {
 				root = root.Content[0]
 			}
-			setJSONPositions(root, trimBOM(s.Data), position{1, 1})
+			setJSONPositions(root, s.Data, position{1, 1})
 		}
 		declares = p.parseDocument(&document) || declares
 	}

@@ -209,3 +209,18 @@ func TestParse_ReadsAnyRFC3339TimeOfSchedule(t *testing.T) {
 		require.Equal(t, "2030-12-01T06:00:00.000Z", content.Schedules[0].Levels[0].At)
 	}
 }
+
+func TestParse_RejectsInvalidTextInEveryEncoding(t *testing.T) {
+	const before, after = "segments:\n- {key: a, include: [x", "]}\n"
+	asUTF16 := func(ascii string) string { return strings.Join(strings.Split(ascii, ""), "\x00") + "\x00" }
+	for _, data := range []string{
+		before + "\xe9" + after, "\ufeff" + before + "\xe9" + after, "\xff\xfe" + asUTF16(before) + "\x3d\xd8" + asUTF16(after),
+	} {
+		_, findings := manifest.Parse(flagsYAMLFile(data))
+		require.Len(t, findings, 1, "%q", data)
+		require.Equal(t, 2, findings[0].Line, "%q", data)
+		require.Contains(t, findings[0].Message, "save the file as UTF-8")
+		_, err := manifest.Fields([]byte(data))
+		require.ErrorContains(t, err, "line 2: this is not UTF-8", "%q", data)
+	}
+}

@@ -17,7 +17,7 @@ const nonBreakingSpace = "non-breaking space (U+00A0); replace it with a normal 
 // specific messages, such as a wrong encoding, tabs, and non-breaking spaces pasted from a word processor or browser.
 func Syntax(data []byte, err error) (line, column int, why string) {
 	if i := firstInvalidUTF8(data); i >= 0 {
-		at := position{1, 1}.after(trimBOM(data[:i]))
+		at := position{1, 1}.after(data[:i])
 		return at.line, at.column, "this is not UTF-8; save the file as UTF-8"
 	}
 	one, why := (*yaml.LoadError)(nil), err.Error()
@@ -65,7 +65,7 @@ func jsonAsYAML(data []byte) []byte {
 	for raw := range yamlLineBreaks {
 		affected = affected || bytes.Contains(data, []byte(raw))
 	}
-	if !affected || !json.Valid(trimBOM(data)) {
+	if !affected || !json.Valid(data) {
 		return data
 	}
 	for raw, escaped := range yamlLineBreaks {

@@ -3,14 +3,12 @@ package manifest
 import (
 	"bytes"
 	"cmp"
-	"encoding/binary"
 	"errors"
 	"fmt"
 	"io"
 	"reflect"
 	"regexp"
 	"strings"
-	"unicode/utf16"
 
 	"go.yaml.in/yaml/v4"
 )
@@ -130,22 +128,4 @@ func ambiguousNumberMessage(number string) string {
 		why += fmt.Sprintf(" (octal: %s0o%s)", sign, plain)
 	}
 	return why
-}
-
-// Text returns a file as UTF-8 without a byte order mark. It converts UTF-16 with a byte order mark, which Windows tools write.
-func Text(data []byte) []byte {
-	var order binary.ByteOrder
-	switch {
-	case bytes.HasPrefix(data, []byte{0xff, 0xfe}):
-		order = binary.LittleEndian
-	case bytes.HasPrefix(data, []byte{0xfe, 0xff}):
-		order = binary.BigEndian
-	default:
-		return bytes.TrimPrefix(data, []byte("\ufeff"))
-	}
-	units := make([]uint16, 0, len(data)/2)
-	for at := 2; at+1 < len(data); at += 2 {
-		units = append(units, order.Uint16(data[at:]))
-	}
-	return []byte(string(utf16.Decode(units)))
 }

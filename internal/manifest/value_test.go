@@ -2,7 +2,6 @@ package manifest_test
 
 import (
 	"testing"
-	"unicode/utf16"
 
 	"github.com/stretchr/testify/require"
 
@@ -48,18 +47,6 @@ func TestValue_MatchesManifestSemantics(t *testing.T) {
 	} {
 		_, err = manifest.Value([]byte(text))
 		require.ErrorContains(t, err, want)
-	}
-}
-
-func TestText_ConvertsUTF16(t *testing.T) {
-	const text = "name: Größe 🚀\n"
-	units := utf16.Encode([]rune("\ufeff" + text))
-	little, big := make([]byte, 0, 2*len(units)), make([]byte, 0, 2*len(units))
-	for _, u := range units {
-		little, big = append(little, byte(u), byte(u>>8)), append(big, byte(u>>8), byte(u))
-	}
-	for _, data := range [][]byte{little, big, []byte("\ufeff" + text), []byte(text)} {
-		require.Equal(t, text, string(manifest.Text(data)))
 	}
 }
 

@@ -10,6 +10,7 @@ import (
 
 	"github.com/hoistflags/hoist/fsm/model"
 	"github.com/hoistflags/hoist/fsm/replay/duration"
+	"github.com/hoistflags/hoist/internal/format/charset"
 	"github.com/hoistflags/hoist/internal/manifest"
 	"github.com/hoistflags/hoist/rollout"
 )
@@ -73,7 +74,7 @@ func (c *converter) note(text string, args ...any) {
 
 // resources returns the Kubernetes resources of a file, with each List replaced by its items.
 func (c *converter) resources(source manifest.Source) (out []field) {
-	data := manifest.Text(source.Data)
+	data := charset.Decode(source.Data)
 	nodes, err := parseDocuments(data)
 	if err != nil {
 		line, _, why := manifest.Syntax(data, err)
@@ -229,7 +230,7 @@ func (c *converter) analysis(f field, more ...string) (out []model.Metric) {
 	for _, spec := range specs {
 		declared = append(declared, spec.get("args").items()...)
 		for _, m := range spec.get("metrics").items() {
-			text += joinScalars(m.node) + string(manifest.Text(c.in.Providers[m.get("name").text()]))
+			text += joinScalars(m.node) + string(charset.Decode(c.in.Providers[m.get("name").text()]))
 		}
 	}
 	patterns := f.get("dryRun").items()

@@ -10,6 +10,7 @@ import (
 	"go.yaml.in/yaml/v4"
 
 	"github.com/hoistflags/hoist/fsm/model"
+	"github.com/hoistflags/hoist/internal/format/charset"
 	"github.com/hoistflags/hoist/internal/manifest"
 	"github.com/hoistflags/hoist/rollout"
 )
@@ -153,7 +154,7 @@ func (c *converter) setScope(m *model.Metric) {
 
 // overrideMetric replaces the provider, and any other fields that the document sets, in a metric.
 func (c *converter) overrideMetric(f field, m *model.Metric, document []byte, args map[string]string) {
-	value, err := manifest.Value(manifest.Text(document))
+	value, err := manifest.Value(charset.Decode(document))
 	var data []byte
 	if err == nil {
 		data, err = json.Marshal(substituteArgsDeep(value, args))

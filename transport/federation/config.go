@@ -15,6 +15,7 @@ import (
 
 	"github.com/hoistflags/hoist/evaluator"
 	"github.com/hoistflags/hoist/fsm/replay/duration"
+	"github.com/hoistflags/hoist/internal/format/charset"
 	"github.com/hoistflags/hoist/internal/manifest"
 	"github.com/hoistflags/hoist/internal/system/outbound"
 	"github.com/hoistflags/hoist/transport/client"
@@ -139,7 +140,7 @@ func readToken(path string) (string, error) {
 	if err != nil {
 		return "", fmt.Errorf("bearer_token_file: %w", err)
 	}
-	token := strings.TrimSpace(string(manifest.Text(data)))
+	token := strings.TrimSpace(string(charset.Decode(data)))
 	if token == "" || strings.ContainsFunc(token, unicode.IsControl) {
 		return "", fmt.Errorf("bearer_token_file: %s must hold one line with the token", path)
 	}

@@ -1,1 +1,1 @@
-import"./chunk-DQ7DKYHU.js";
+import"./chunk-FQIEOI3T.js";

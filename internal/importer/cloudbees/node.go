@@ -12,6 +12,7 @@ import (
 
 	"go.yaml.in/yaml/v4"
 
+	"github.com/hoistflags/hoist/internal/format/charset"
 	"github.com/hoistflags/hoist/internal/manifest"
 )
 
@@ -126,7 +127,7 @@ func (s scalar) isTrue() bool { return s.kind == boolScalar && strings.EqualFold
 
 // parse parses a file's single document. It returns false after a fatal finding.
 func (d *document) parse(data []byte) (node, bool) {
-	data = bytes.TrimPrefix(data, []byte("\ufeff"))
+	data = charset.Decode(data)
 	loader, err := yaml.NewLoader(bytes.NewReader(data), yaml.WithV4Defaults())
 	if err != nil {
 		d.reject(position{}, "yaml", "the file cannot be read: %v", err)

@@ -16,7 +16,7 @@ import (
 
 	"github.com/hoistflags/hoist/fsm"
 	"github.com/hoistflags/hoist/fsm/model"
-	"github.com/hoistflags/hoist/internal/manifest"
+	"github.com/hoistflags/hoist/internal/format/charset"
 )
 
 // The Standard Webhooks headers of a notification.
@@ -70,7 +70,7 @@ func (r receiver) secrets() ([][]byte, error) {
 		if err != nil {
 			return nil, fmt.Errorf("secret_file: %w", err)
 		}
-		text, from = string(manifest.Text(data)), "the file "+r.SecretFile
+		text, from = string(charset.Decode(data)), "the file "+r.SecretFile
 	}
 	secrets, err := ParseSecrets(text)
 	if err != nil {

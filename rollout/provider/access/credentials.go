@@ -9,7 +9,7 @@ import (
 	"os"
 	"strings"
 
-	"github.com/hoistflags/hoist/internal/manifest"
+	"github.com/hoistflags/hoist/internal/format/charset"
 )
 
 // authMethod provides the Authorization header of an entry.
@@ -32,7 +32,7 @@ func readText(field, path string) (string, error) {
 	if err != nil {
 		return "", fmt.Errorf("%s: %w; expected the path of a readable file", field, err)
 	}
-	return strings.TrimSpace(string(manifest.Text(data))), nil
+	return strings.TrimSpace(string(charset.Decode(data))), nil
 }
 
 // readSecret is like readText, but rejects an empty file.

@@ -68,7 +68,7 @@ for (const mode of [...modes, teamApproval]) {
     // An upload.
     await page.getByRole("button", { name: /ann added; bob removed/ }).waitFor();
     await button(page, "Upload CSV").click();
-    await dialog.getByLabel("CSV file").setInputFiles({ name: "keys.csv", mimeType: "text/csv", buffer: Buffer.from("id\ndan\n") });
+    await dialog.getByLabel("CSV file").setInputFiles({ name: "keys.csv", mimeType: "text/csv", buffer: Buffer.from("dan\n") });
     await dialog.getByText("to add, 0 to remove").waitFor();
     await assertAccessible(page, "segment-upload");
     await button(dialog, "Add keys").click();

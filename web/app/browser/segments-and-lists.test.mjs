@@ -128,7 +128,9 @@ test("segment: proposes an upload in a protected environment, edits the owner, a
   }
   await setProductionProtected(true);
   const page = await open(t, "?env=production&segment=trial");
-  const dialog = await uploadKeyFile(page, "id\nu2\n");
+  const dialog = await uploadKeyFile(page, "Company\n42\n");
+  await dialog.getByText("Row 1 could be a header or a key.").waitFor();
+  await dialog.getByLabel("Header row").selectOption("Row 1: Company");
   await dialog.getByText("1 to add").waitFor();
   await button(dialog, "Add keys").click();
   await button(page, "Propose").click();

@@ -1,50 +1,58 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { decodeFile, type Delimiter, extractKeys, guessLayout, parseTable } from "../src/key-file";
+import cases from "../../../cmd/hoist/internal/keyfile/testdata/cases.json";
+import { decodeFile, defaultLayout, extractKeys, parseTable } from "../src/key-file";
 import { editMembers, incrementalEdit } from "../src/member-edit";
 
-function readKeys(text: string, column?: number, delimiter?: Delimiter) {
-  const table = parseTable(text, delimiter);
-  const layout = guessLayout(table);
-  return extractKeys(table, column ?? layout.column ?? assert.fail("the column is ambiguous"), layout.header);
+type Case = (typeof cases)[number];
+
+function encode({ text, encoding = "utf-8" }: Case): Buffer {
+  return encoding === "utf-16be" ? Buffer.from(text, "utf-16le").swap16() : Buffer.from(text, encoding as BufferEncoding);
 }
 
-test("decodeFile: reads byte order marks and rejects other encodings", () => {
-  const text = "\ufeffid\nzoë";
-  for (const bytes of [Buffer.from(text), Buffer.from(text, "utf16le"), Buffer.from(text, "utf16le").swap16()]) {
-    assert.equal(decodeFile(bytes), "id\nzoë");
+/** readKeys makes the choices in the dialog that correspond to the options of the CLI. It throws the error that the dialog shows. */
+function readKeys(c: Case): string[] {
+  const table = parseTable(decodeFile(encode(c)), c.delimiter);
+  let { header, column } = defaultLayout(table);
+  if (Number(c.column)) {
+    column = Number(c.column) - 1;
+  } else if (c.column) {
+    const names = table.rows.map((row) => row.cells.map((cell) => cell.toLowerCase()));
+    header = typeof header === "number" ? header : names.findIndex((cells) => cells.includes(c.column));
+    column = names[header].indexOf(c.column);
   }
-  assert.throws(() => decodeFile(Buffer.from("zoë\n", "latin1")), /not UTF-8/);
-  assert.throws(() => decodeFile(Buffer.from("id\n1", "utf16le")), /not UTF-8/);
-  assert.throws(() => decodeFile(Buffer.from("PK\x03\x04")), /workbook/);
-});
+  if (c.header || c.noHeader) {
+    header = c.header ? 0 : "none";
+  }
+  assert.equal(table.error, "", table.error);
+  const { keys, error } = extractKeys(table, column ?? assert.fail("the dialog asks for one of several columns"), header);
+  assert.equal(error, "", error);
+  return keys;
+}
 
-test("extractKeys: handles delimiters, quotes, headers and mixed line endings", () => {
-  assert.deepEqual(readKeys('name;Customer ID\r\n"Acme; Inc.";"00123"\n"B ""x"", Ltd";7\r').keys, ["00123", "7"]);
-  assert.deepEqual(readKeys("plan\tuser_id\nfree\t u1 \n").keys, ["u1"]);
-  assert.deepEqual(readKeys("sep=;\nid;amount\n1;2,5\n").keys, ["1"]);
-  assert.deepEqual(readKeys("ann\nuser-1\nuser-2").keys, ["ann", "user-1", "user-2"], "a first row that may be a key is kept");
-  assert.deepEqual(readKeys("cn=ann,ou=sales\n", 0, "none").keys, ["cn=ann,ou=sales"]);
-  assert.deepEqual(guessLayout(parseTable("id,email\n1,a@shop.example")), { header: true, column: undefined });
-  assert.deepEqual(guessLayout(parseTable("Kunde;Nummer\nAcme;17")), { header: true, column: undefined });
-  assert.deepEqual(readKeys("").keys, []);
+// The CLI's test runs the same cases.
+for (const c of cases) {
+  test(`key file: ${c.name}`, () => {
+    if (c.error) {
+      assert.throws(() => readKeys(c), new RegExp(c.error));
+    } else {
+      assert.deepEqual(readKeys(c), c.keys);
+    }
+  });
+}
+
+test("defaultLayout: offers no row of data as the header", () => {
+  assert.deepEqual(defaultLayout(parseTable("Ann,ann@shop.example\nBob,bob@shop.example")), { header: undefined, column: undefined });
 });
 
 test("extractKeys: reports every row that it skips", () => {
-  assert.deepEqual(readKeys("\nid,plan\n1,a\n\n,b\n1,c\n2\n3,d\n4,e\n", 0), {
-    keys: ["1", "2", "3", "4"],
-    blank: [1, 4, 5],
+  assert.deepEqual(extractKeys(parseTable("Export\nid,plan\n1,a\n\n,b\n1,c\n2,d\n"), 0, 1), {
+    keys: ["1", "2"],
+    titles: [1],
+    blank: [4, 5],
     duplicates: [6],
-    short: [7],
     error: "",
   });
-});
-
-test("extractKeys: rejects rows whose key cannot be trusted", () => {
-  assert.match(readKeys("id\nGlobex\nAcme, Inc.").error, /^Row 3 has 2 columns/);
-  assert.match(readKeys('id\n"a\nb\nc').error, /^Row 2 has an unmatched quote/);
-  assert.match(readKeys('id\n"a\nb"').error, /^Row 2 has a line break/);
-  assert.match(readKeys("id\n1.23457E+11").error, /^Row 2 .* rounded/);
 });
 
 test("editMembers: adds, removes and replaces, and moves keys of the other list only on request", () => {

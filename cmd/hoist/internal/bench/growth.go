@@ -9,9 +9,9 @@ import (
 	"os"
 	"os/exec"
 	"slices"
-	"strconv"
 	"strings"
 
+	"github.com/dustin/go-humanize"
 	"github.com/spf13/cobra"
 
 	"github.com/hoistflags/hoist/cmd/hoist/internal/command"
@@ -133,12 +133,7 @@ func (g *growthBench) record(value float64, unit, description string, args ...an
 }
 
 // formatThousands formats 10000 as 10,000.
-func formatThousands(n int) string {
-	if n < 1000 {
-		return strconv.Itoa(n)
-	}
-	return fmt.Sprintf("%s,%03d", formatThousands(n/1000), n%1000)
-}
+func formatThousands(n int) string { return humanize.Comma(int64(n)) }
 
 // withServer starts a server, creates the benchKey flags in its default environment, and runs work.
 func withServer(ctx context.Context, work func(*processes.Server) error) (err error) {

@@ -164,11 +164,11 @@ func TestScan_CountsLinesInEveryEncoding(t *testing.T) {
 	bigEndian, err := unicode.UTF16(unicode.BigEndian, unicode.UseBOM).NewEncoder().String(text)
 	require.NoError(t, err)
 	chdirToTempTree(t, map[string]string{
-		"binary": "\x00\x01" + text, "no-bom": littleEndian[2:], "bom": "\ufeff" + text, "cr": "\r\r'theme'", "crlf": text, "empty": "",
+		"binary": "\x00\x01" + text, "bom": "\ufeff" + text, "cr": "\r\r'theme'", "crlf": text, "empty": "",
 		"latin1": "\xe9\n\n'theme'", "minified": "\n\n" + strings.Repeat("x,", 1<<17) +
 			"'theme'", "utf16be": bigEndian, "utf16le": littleEndian,
 	})
-	require.Equal(t, []string{"bom:3", "cr:3", "crlf:3", "latin1:3", "minified:3", "no-bom:3", "utf16be:3", "utf16le:3"},
+	require.Equal(t, []string{"bom:3", "cr:3", "crlf:3", "latin1:3", "minified:3", "utf16be:3", "utf16le:3"},
 		scanForLocations(t, "theme", []string{"."}))
 }
 

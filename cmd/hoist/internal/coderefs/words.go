@@ -8,8 +8,7 @@ import (
 	"os"
 	"unicode/utf8"
 
-	"golang.org/x/text/encoding/unicode"
-	"golang.org/x/text/transform"
+	"github.com/hoistflags/hoist/internal/format/charset"
 )
 
 const (
@@ -58,14 +57,14 @@ func newAlphabet(punctuation string, nonASCII bool) (a alphabet) {
 
 var keyAlphabet, identifierAlphabet = newAlphabet("-._", false), newAlphabet("_", true)
 
-// readWords streams a text file in any ASCII-compatible encoding or in UTF-16, and calls visit for each word.
+// readWords streams a text file in any ASCII-compatible encoding or in UTF-16 with a byte order mark, and calls visit for each word.
 func readWords(name string, letters *alphabet, visit func(word)) (content, error) {
 	file, err := os.Open(name)
 	if err != nil {
 		return 0, err
 	}
 	defer func() { _ = file.Close() }() // it was only read
-	text := bufio.NewReaderSize(transform.NewReader(file, unicode.BOMOverride(transform.Nop)), sniffLength)
+	text := bufio.NewReaderSize(charset.NewReader(file), sniffLength)
 	head, err := text.Peek(sniffLength)
 	if err != nil && !errors.Is(err, io.EOF) {
 		return 0, err
@@ -79,9 +78,6 @@ func readWords(name string, letters *alphabet, visit func(word)) (content, error
 		c, err := text.ReadByte()
 		if err != nil && !errors.Is(err, io.EOF) {
 			return 0, err
-		}
-		if c == 0 && err == nil { // half of a character in UTF-16 without a byte order mark
-			continue
 		}
 		if length > 0 && (!letters[c] || length == maxWordLength) {
 			start := len(recent) - length

@@ -14,8 +14,8 @@ import (
 	"github.com/hoistflags/hoist/cmd/hoist/internal/failure"
 	"github.com/hoistflags/hoist/evaluator"
 	"github.com/hoistflags/hoist/evaluator/message"
+	"github.com/hoistflags/hoist/internal/format/charset"
 	"github.com/hoistflags/hoist/internal/importer"
-	"github.com/hoistflags/hoist/internal/manifest"
 )
 
 // maxLine is the maximum length of a line in bytes. It exceeds the largest context that a server accepts.
@@ -82,28 +82,15 @@ func (j *job) compare(ctx context.Context, stdin io.Reader, result *importer.Res
 	// Read through a pipe, so that Ctrl-C interrupts a blocked read and the summary is still printed.
 	lines, feed := io.Pipe()
 	defer lines.Close() //nolint:errcheck // never fails
-	go func() { feed.CloseWithError(copyText(feed, file)) }()
+	go func() {
+		_, err := io.Copy(feed, charset.NewReader(file))
+		feed.CloseWithError(err)
+	}()
 	defer context.AfterFunc(ctx, func() { feed.CloseWithError(ctx.Err()) })()
 	if err := c.compareLines(ctx, lines); err != nil && (ctx.Err() == nil || j.contexts != "-") {
 		return err
 	}
 	return c.printSummary()
-}
-
-// copyText streams UTF-8 unchanged. Input with a byte order mark is read completely and converted.
-func copyText(to io.Writer, file io.Reader) error {
-	from := bufio.NewReader(file)
-	if first, err := from.Peek(1); err != nil {
-		return err
-	} else if first[0] < 0xef {
-		_, err = from.WriteTo(to)
-		return err
-	}
-	data, err := readAll(from)
-	if err == nil {
-		_, err = to.Write(manifest.Text(data))
-	}
-	return err
 }
 
 func (c *comparison) compareLines(ctx context.Context, from io.Reader) error {

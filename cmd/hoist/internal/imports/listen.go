@@ -15,7 +15,7 @@ import (
 
 	"github.com/hoistflags/hoist/cmd/hoist/internal/failure"
 	"github.com/hoistflags/hoist/evaluator"
-	"github.com/hoistflags/hoist/internal/manifest"
+	"github.com/hoistflags/hoist/internal/format/charset"
 	"github.com/hoistflags/hoist/transport/auth"
 )
 
@@ -105,7 +105,7 @@ func (r *receiver) enqueueBatch(ctx context.Context, body io.Reader) (status int
 	}
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	return r.compareBatch(ctx, manifest.Text(batch))
+	return r.compareBatch(ctx, charset.Decode(batch))
 }
 
 // compareBatch continues after an invalid line and returns the first error, so that one bad context does not hide the other results.

@@ -14,8 +14,8 @@ import (
 	"github.com/BurntSushi/toml"
 
 	"github.com/hoistflags/hoist/cmd/hoist/internal/failure"
+	"github.com/hoistflags/hoist/internal/format/charset"
 	"github.com/hoistflags/hoist/internal/importer"
-	"github.com/hoistflags/hoist/internal/manifest"
 )
 
 // maxDocument is the maximum size of a source document in bytes.
@@ -73,7 +73,7 @@ func (j *job) detectOtherSystem(data []byte) *importer.System {
 
 func fromTOML(data []byte) ([]byte, error) {
 	var document map[string]any
-	if err := toml.Unmarshal(manifest.Text(data), &document); err != nil {
+	if err := toml.Unmarshal(charset.Decode(data), &document); err != nil {
 		return nil, err
 	}
 	return json.Marshal(document)

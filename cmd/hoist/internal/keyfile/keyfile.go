@@ -2,6 +2,8 @@
 //
 // Keys are strings and are never converted, so leading zeros survive. If the input has more than one plausible reading, Parse returns an
 // error that names the line and the option that resolves it.
+//
+// The web UI has the same rules in web/app/src/key-file.ts. Both are tested with testdata/cases.json.
 package keyfile
 
 import (
@@ -10,13 +12,12 @@ import (
 	"regexp"
 	"strings"
 	"unicode"
-	"unicode/utf8"
 
 	"github.com/hoistflags/hoist/evaluator"
 	"github.com/hoistflags/hoist/evaluator/message"
 )
 
-// Options correspond to the command-line options that error messages name. The zero value detects everything.
+// Options correspond to the command-line options that error messages name. The zero value reads one column without a header.
 type Options struct {
 	Column    string // header name, or position from 1
 	Delimiter string // one character, "tab", or "none" to read each line literally
@@ -116,8 +117,6 @@ func (t *table) collect(literal bool) (*Result, error) {
 
 func checkKey(key string) error {
 	switch {
-	case !utf8.ValidString(key):
-		return errors.New(`the encoding is neither UTF-8 nor UTF-16; save the file as "CSV UTF-8"`)
 	case strings.ContainsFunc(key, unicode.IsControl):
 		return errors.New("it contains a line break, tab or other control character")
 	case len(key) > evaluator.MaxMemberBytes:
@@ -140,8 +139,8 @@ func checkArtefacts(key string, lastRow bool) error {
 	switch {
 	case scientificNotation.MatchString(key):
 		return errors.New("a spreadsheet has rounded it to scientific notation; export the column as text" + literally)
-	case strings.HasPrefix(key, "# "):
-		return errors.New("it looks like a comment; delete the line" + literally)
+	case strings.HasPrefix(key, "# "), strings.HasPrefix(key, "```"):
+		return errors.New("it looks like a comment or a code fence; delete the line" + literally)
 	case lastRow && footer.MatchString(key):
 		return errors.New("it looks like a footer; delete the line" + literally)
 	}

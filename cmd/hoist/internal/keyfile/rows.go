@@ -1,7 +1,6 @@
 package keyfile
 
 import (
-	"bytes"
 	"encoding/csv"
 	"encoding/json"
 	"errors"
@@ -14,7 +13,7 @@ import (
 	"unicode/utf8"
 
 	"github.com/hoistflags/hoist/cmd/hoist/internal/input"
-	"github.com/hoistflags/hoist/internal/manifest"
+	"github.com/hoistflags/hoist/internal/format/charset"
 )
 
 const noDelimiter = "none"
@@ -37,31 +36,19 @@ func (r *row) index(name string) int {
 	return slices.IndexFunc(r.cells, func(cell string) bool { return strings.EqualFold(cell, name) })
 }
 
-// decode returns data with LF line endings and without byte order marks, converted from UTF-16 if necessary. Invalid UTF-8 is kept,
-// because it is harmless outside the key column.
+// decode returns the text of a file with LF line endings, and without the byte order marks of concatenated files.
 func decode(data []byte) (string, error) {
-	const littleEndian, bigEndian = "\xff\xfe", "\xfe\xff"
-	starts := func(prefix string) bool { return bytes.HasPrefix(data, []byte(prefix)) }
-	switch {
-	case starts("PK\x03\x04") || starts("\xd0\xcf\x11\xe0"):
-		return "", errors.New(`this is a workbook or a ZIP archive; save the sheet as "CSV UTF-8"`)
-	case len(data) > 1 && data[0] != 0 && data[1] == 0: // UTF-16 without a byte order mark
-		data = append([]byte(littleEndian), data...)
-	case len(data) > 1 && data[0] == 0 && data[1] != 0:
-		data = append([]byte(bigEndian), data...)
+	text := strings.NewReplacer("\r\n", "\n", "\r", "\n", "\ufeff", "").Replace(string(charset.Decode(data)))
+	number := 0
+	for line := range strings.Lines(text) {
+		if number++; !utf8.ValidString(line) || strings.Contains(line, "\x00") {
+			return "", fmt.Errorf(
+				`line %d is not UTF-8, or UTF-16 with a byte order mark; save the file or workbook as "CSV UTF-8"`,
+				number,
+			)
+		}
 	}
-	isUTF16 := starts(littleEndian) || starts(bigEndian)
-	if isUTF16 && len(data)%2 != 0 {
-		return "", errors.New("the UTF-16 text is truncated, or text in another encoding was appended; export the file again")
-	}
-	data = manifest.Text(data)
-	if isUTF16 { // Text replaces half of a surrogate pair with U+FFFD, which must not pass as part of a key
-		data = bytes.ReplaceAll(data, []byte("\ufffd"), []byte("\xff"))
-	}
-	if bytes.IndexByte(data, 0) >= 0 {
-		return "", errors.New(`the input is not UTF-8 or UTF-16 text; save it as "CSV UTF-8"`)
-	}
-	return strings.NewReplacer("\r\n", "\n", "\r", "\n", "\ufeff", "").Replace(string(data)), nil
+	return text, nil
 }
 
 // delimiterHint matches the first line with which Excel is told the delimiter.

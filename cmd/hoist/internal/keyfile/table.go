@@ -7,12 +7,11 @@ import (
 	"slices"
 	"strconv"
 	"strings"
-	"unicode"
 
 	"github.com/hoistflags/hoist/evaluator/message"
 )
 
-// headerRows is how many rows are searched for a header below titles, and how many are compared with a suspected header.
+// headerRows is how many rows are searched for a header below titles.
 const headerRows = 20
 
 // table is the part of a file that contains keys.
@@ -31,15 +30,18 @@ func locateKeys(rows []row, o Options) (*table, error) {
 	case o.Column == "":
 		t.column, err = onlyColumn(rows)
 		if err == nil {
-			err = t.detectHeader(o)
+			err = t.takeHeader(o)
 		}
 	case err != nil:
 		err = t.selectByName(o)
 	case position < 1 || !slices.ContainsFunc(rows, func(r row) bool { return r.cell(position-1) != "" }):
 		err = fmt.Errorf("column %d is empty or does not exist; columns count from 1, and %s", position, describeColumns(rows))
+	case !o.Header && !o.NoHeader && hasSeveralColumns(rows):
+		err = fmt.Errorf("the input has several columns: %s; pass --column NAME, or add --header or --no-header to --column NUMBER",
+			describeColumns(rows))
 	default:
 		t.column = position - 1
-		err = t.detectHeader(o)
+		err = t.takeHeader(o)
 	}
 	if err != nil {
 		return nil, err
@@ -57,7 +59,7 @@ func onlyColumn(rows []row) (int, error) {
 		}
 		for i, cell := range r.cells {
 			if cell != "" && column >= 0 && i != column {
-				return 0, fmt.Errorf("the input has several columns: %s; choose one with --column NAME or --column NUMBER, "+
+				return 0, fmt.Errorf("the input has several columns: %s; choose one with --column NAME, "+
 					"or pass --delimiter none if each line is one key", describeColumns(rows))
 			}
 			if cell != "" {
@@ -66,6 +68,11 @@ func onlyColumn(rows []row) (int, error) {
 		}
 	}
 	return column, nil
+}
+
+func hasSeveralColumns(rows []row) bool {
+	_, err := onlyColumn(rows)
+	return err != nil
 }
 
 // describeColumns quotes the first row with the most values, which is the header if there is one.
@@ -112,68 +119,26 @@ func (t *table) selectByName(o Options) error {
 	return nil
 }
 
-var (
-	// keyHeader matches names that are almost certainly headers: id, user_id, Customer ID, userId, targetingKey, E-mail address.
-	keyHeader = regexp.MustCompile(
-		`^(?i:([a-z]+[ _.-]){0,2}(ids?|keys?|uu?id|guid|e-?mails?( address)?)|(user|customer|account|targeting)(id|key))$|^[A-Za-z]*[a-z](Id|ID|Key|Email)$`,
-	)
-	// commonHeader matches names that are headers or keys.
-	commonHeader = regexp.MustCompile(
-		`^(?i:(user|customer|account|member|tenant|login|org|organi[sz]ation|company|name|user[ _]?name|value|country)s?)$`)
-)
+// identifier matches an email address, a UUID or a number.
+var identifier = regexp.MustCompile(`^([^ @]+@[^ @]+|(?i:[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12})|[+-]?\d+([.,]\d+)*)$`)
 
-// detectHeader removes the first row if it is certainly a header, and returns an error if it only may be one.
-func (t *table) detectHeader(o Options) error {
-	if o.NoHeader {
+// takeHeader removes the first row if it is declared as the header. If nothing is declared, it rejects a first key that is the only one
+// that is not an [identifier].
+func (t *table) takeHeader(o Options) error {
+	if o.Header {
+		t.header, t.rows = &t.rows[0], t.rows[1:]
 		return nil
 	}
-	first, name := &t.rows[0], t.rows[0].cell(t.column)
-	var below []string
-	for _, r := range t.rows[1:min(len(t.rows), headerRows)] {
-		if key := r.cell(t.column); key != "" && key != name {
-			below = append(below, key)
-		}
+	first := t.rows[0].cell(t.column)
+	if o.NoHeader || identifier.MatchString(first) {
+		return nil
 	}
-	named := keyHeader.MatchString(name)
-	laterHeader := slices.IndexFunc(below, keyHeader.MatchString)
-	if laterHeader >= 0 && !o.Header {
-		return fmt.Errorf("%q in line %d looks like a header, but is not in the first row; pass --column %[1]q to skip the rows above it, "+
-			"--header to skip the first row, or --no-header if all rows are keys", below[laterHeader],
-			t.rows[findHeader(t.rows, below[laterHeader])].line)
+	others := slices.DeleteFunc(slices.Clone(t.rows), func(r row) bool { return r.cell(t.column) == first })
+	if len(others) == 0 || slices.ContainsFunc(others, func(r row) bool { return !identifier.MatchString(r.cell(t.column)) }) {
+		return nil
 	}
-	common, differs := commonHeader.MatchString(name) ||
-		slices.ContainsFunc(first.cells, keyHeader.MatchString), differsFromKeys(name, below)
-	switch {
-	case o.Header || named || common && differs:
-		t.header, t.rows = first, t.rows[1:]
-	case common || differs:
-		return fmt.Errorf("%.80q in line %d could be a header or a key; pass --header to skip it, or --no-header to keep it",
-			name, first.line)
-	}
-	return nil
-}
-
-// differsFromKeys reports whether name reads like a caption while the keys below it do not.
-func differsFromKeys(name string, keys []string) bool {
-	if name == "" || len(keys) == 0 || strings.Contains(name, "@") {
-		return false
-	}
-	count := func(has func(string) bool) (n int) {
-		for _, key := range keys {
-			if has(key) {
-				n++
-			}
-		}
-		return n
-	}
-	most := func(has func(string) bool) bool { return 2*count(has) > len(keys) }
-	technical := func(s string) bool { return strings.ContainsAny(s, "0123456789@") }
-	capitalized := func(s string) bool { return unicode.IsUpper([]rune(s)[0]) }
-	unspaced := func(s string) bool { return !strings.Contains(s, " ") }
-	numeric := func(s string) bool { return strings.Trim(s, "0123456789") == "" }
-	return !unspaced(name) && most(unspaced) ||
-		!numeric(name) && count(numeric) == len(keys) ||
-		!technical(name) && (most(technical) || capitalized(name) && count(capitalized) == 0)
+	return fmt.Errorf("%.80q in line %d could be a header or a key; pass --header to skip it, or --no-header to keep it",
+		first, t.rows[0].line)
 }
 
 // checkWidths rejects rows whose cells may have shifted, as they do after an unquoted delimiter, and captions between or below the rows.

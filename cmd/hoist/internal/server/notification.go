@@ -14,7 +14,7 @@ import (
 	"github.com/hoistflags/hoist/cmd/hoist/internal/input"
 	"github.com/hoistflags/hoist/evaluator"
 	"github.com/hoistflags/hoist/fsm"
-	"github.com/hoistflags/hoist/internal/manifest"
+	"github.com/hoistflags/hoist/internal/format/charset"
 	"github.com/hoistflags/hoist/internal/notify/webhook"
 	"github.com/hoistflags/hoist/internal/system/outbound"
 	"github.com/hoistflags/hoist/internal/system/secrets"
@@ -51,7 +51,7 @@ func readSecretsKeys(path string) (*secrets.Keyring, error) {
 	if err != nil {
 		return nil, failure.New(remedy+path, "secrets_key_file: %v", err)
 	}
-	keys, err := secrets.Parse(string(manifest.Text(data)))
+	keys, err := secrets.Parse(string(charset.Decode(data)))
 	if err != nil {
 		return nil, failure.New(remedy+path, "secrets_key_file %s: %v", path, err)
 	}

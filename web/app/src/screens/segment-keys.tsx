@@ -3,7 +3,7 @@ import { computed, signal } from "@preact/signals";
 import { useMemo } from "preact/hooks";
 import type { SegmentJson } from "../api/hoist/v1/segment_pb";
 import { counted } from "../format";
-import { decodeFile, type Delimiter, extractKeys, guessLayout, type KeyReport, parseTable, type Table } from "../key-file";
+import { decodeFile, defaultLayout, extractKeys, headerRows, type KeyReport, type Layout, parseTable, type Table } from "../key-file";
 import { tableRows } from "../lines";
 import { editMembers, listNames, type MemberAction, type MemberEdit, type MemberList, otherList, withEnds } from "../member-edit";
 import { Fact } from "../parts/basics";
@@ -13,7 +13,7 @@ import { type EditDraft, EndField, endOf } from "./segment-end-date";
 
 const maxFileBytes = 256 << 20;
 
-const delimiters: [Delimiter, string][] = [
+const delimiters: [string, string][] = [
   [",", "Comma"],
   [";", "Semicolon"],
   ["\t", "Tab"],
@@ -26,17 +26,15 @@ const listed = (items: (string | number)[]) => `${items.slice(0, 3).join(", ")}$
 
 const rowNumbers = (rows: number[]) => `${rows.length === 1 ? "row" : "rows"} ${listed(rows)}`;
 
-/** createSource returns the state of the dialog's input. The layout is guessed until the user overrides it. */
+/** createSource returns the state of the dialog's input. */
 function createSource(fromFile: boolean) {
   const text = signal<string | undefined>(undefined);
   const fileError = signal("");
-  const delimiter = signal<Delimiter | undefined>(fromFile ? undefined : "none");
-  const overrides = signal<{ header?: boolean; column?: number }>({});
+  const delimiter = signal<string | undefined>(fromFile ? undefined : "none");
+  const overrides = signal<Partial<Layout>>({});
   const table = computed(() => (text.value === undefined ? undefined : parseTable(text.value, delimiter.value)));
-  const layout = computed(() => ({
-    ...(fromFile && table.value ? guessLayout(table.value) : { header: false, column: 0 }),
-    ...overrides.value,
-  }));
+  const defaults = computed<Layout>(() => (fromFile && table.value ? defaultLayout(table.value) : { header: "none", column: 0 }));
+  const layout = computed(() => ({ ...defaults.value, ...overrides.value }));
   const report = computed(() =>
     table.value && layout.value.column !== undefined ? extractKeys(table.value, layout.value.column, layout.value.header) : undefined,
   );
@@ -66,15 +64,33 @@ async function readFile(source: Source, input: HTMLInputElement): Promise<void> 
 
 function FileLayout({ source, table }: { source: Source; table: Table }) {
   const { header, column } = source.layout.value;
-  const head = table.rows[table.first] ?? [];
-  const names = head.map((cell, i) => (header && cell.trim()) || `Column ${i + 1}`);
-  const override = (change: { header?: boolean; column?: number }) => (source.overrides.value = { ...source.overrides.value, ...change });
+  const start = typeof header === "number" ? header + 1 : 0;
+  const head = start > 0 ? table.rows[start - 1].cells : [];
+  const candidates = table.rows.slice(0, headerRows);
+  const width = Math.max(column === undefined ? 0 : column + 1, ...candidates.map((row) => row.cells.length));
+  const names = Array.from({ length: width }, (_, i) => head[i] || `Column ${i + 1}`);
+  const chooseHeader = (value: string) => override({ header: value === "none" ? value : Number(value) });
+  const override = (change: Partial<Layout>) => (source.overrides.value = { ...source.overrides.value, ...change });
   const chooseDelimiter = (delimiter: string) => {
     source.overrides.value = {};
-    source.delimiter.value = delimiter as Delimiter;
+    source.delimiter.value = delimiter;
   };
   return (
     <>
+      <div class="field">
+        <label for="key-header">Header row</label>
+        <select id="key-header" value={header ?? ""} onChange={(e) => chooseHeader(e.currentTarget.value)}>
+          <option value="" disabled>
+            Choose a row, or None
+          </option>
+          <option value="none">None: the first row is a key</option>
+          {candidates.map((row, i) => (
+            <option key={i} value={i}>
+              Row {row.number}: {listed(row.cells.filter(Boolean)).slice(0, 60)}
+            </option>
+          ))}
+        </select>
+      </div>
       <div class="field-row">
         <div class="field">
           <label for="key-column">Column with the keys</label>
@@ -92,6 +108,11 @@ function FileLayout({ source, table }: { source: Source; table: Table }) {
         <div class="field">
           <label for="key-delimiter">Delimiter</label>
           <select id="key-delimiter" value={table.delimiter} onChange={(e) => chooseDelimiter(e.currentTarget.value)}>
+            {!delimiters.some(([value]) => value === table.delimiter) && (
+              <option value={table.delimiter} disabled>
+                {table.delimiter || "Choose a delimiter"}
+              </option>
+            )}
             {delimiters.map(([value, name]) => (
               <option key={value} value={value}>
                 {name}
@@ -100,10 +121,6 @@ function FileLayout({ source, table }: { source: Source; table: Table }) {
           </select>
         </div>
       </div>
-      <label class="inline">
-        <input type="checkbox" checked={header} onChange={() => override({ header: !header })} />
-        The first row is a header
-      </label>
       <div class="scroll" role="region" tabIndex={0} aria-label="First rows">
         <table class="table csv-preview">
           <thead>
@@ -116,11 +133,11 @@ function FileLayout({ source, table }: { source: Source; table: Table }) {
             </tr>
           </thead>
           <tbody>
-            {table.rows.slice(table.first + Number(header), table.first + Number(header) + 3).map((row, n) => (
+            {table.rows.slice(start, start + 3).map((row, n) => (
               <tr key={n}>
                 {names.map((_, i) => (
                   <td key={i} class={i === column ? "chosen" : undefined}>
-                    {row[i]}
+                    {row.cells[i]}
                   </td>
                 ))}
               </tr>
@@ -133,7 +150,7 @@ function FileLayout({ source, table }: { source: Source; table: Table }) {
 }
 
 function Summary({ report, edit, list, action }: { report: KeyReport; edit: MemberEdit; list: MemberList; action: MemberAction }) {
-  const { keys, blank, duplicates, short } = report;
+  const { keys, titles, blank, duplicates } = report;
   const unchanged = edit.keys.length - (action === "remove" ? edit.removed : edit.added);
   const suspicious = useMemo(() => tableRows(keys, []), [keys]);
   return (
@@ -141,6 +158,11 @@ function Summary({ report, edit, list, action }: { report: KeyReport; edit: Memb
       <Fact icon="check">
         {counted(keys.length, "key")} read: {listed(keys)}
       </Fact>
+      {titles.length > 0 && (
+        <Fact icon="warn">
+          {counted(titles.length, "row")} above the header skipped: {rowNumbers(titles)}
+        </Fact>
+      )}
       {blank.length > 0 && (
         <Fact icon="warn">
           {counted(blank.length, "row")} without a key skipped: {rowNumbers(blank)}
@@ -151,7 +173,6 @@ function Summary({ report, edit, list, action }: { report: KeyReport; edit: Memb
           {counted(duplicates.length, "duplicate")} skipped: {rowNumbers(duplicates)}
         </Fact>
       )}
-      {short.length > 0 && <Fact icon="warn">Fewer columns than in the first row: {rowNumbers(short)}. Check the delimiter.</Fact>}
       {suspicious.length > 0 && (
         <Fact icon="warn">
           {counted(suspicious.length, "key")} with separators or quotes, used exactly as written: {suspicious[0]}

@@ -17,7 +17,7 @@ import (
 	"github.com/hoistflags/hoist/cmd/hoist/internal/output"
 	"github.com/hoistflags/hoist/cmd/hoist/internal/remote"
 	"github.com/hoistflags/hoist/fsm"
-	"github.com/hoistflags/hoist/internal/manifest"
+	"github.com/hoistflags/hoist/internal/format/charset"
 	hoistv1 "github.com/hoistflags/hoist/transport/api/hoist/v1"
 )
 
@@ -103,7 +103,7 @@ func (o *targetOptions) readFile(option, path string) (*string, error) {
 	default:
 		data, err = os.ReadFile(path)
 	}
-	text := input.Trim(string(manifest.Text(data)))
+	text := input.Trim(string(charset.Decode(data)))
 	if err != nil || text == "" {
 		return nil, failure.New("the path of a readable file that holds the value",
 			"the file of %s is missing, unreadable or empty", option)

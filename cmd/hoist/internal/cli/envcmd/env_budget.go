@@ -15,7 +15,7 @@ import (
 	"github.com/hoistflags/hoist/cmd/hoist/internal/output"
 	"github.com/hoistflags/hoist/cmd/hoist/internal/remote"
 	"github.com/hoistflags/hoist/fsm"
-	"github.com/hoistflags/hoist/internal/manifest"
+	"github.com/hoistflags/hoist/internal/format/charset"
 	"github.com/hoistflags/hoist/rollout"
 	hoistv1 "github.com/hoistflags/hoist/transport/api/hoist/v1"
 )
@@ -53,7 +53,7 @@ the environment is frozen as with "hoist env freeze" until the budget recovers. 
 				if err != nil {
 					return failure.New("another -f FILE", "cannot read the budget: %v", err)
 				}
-				budget, err := rollout.ParseBudget(manifest.Text(data))
+				budget, err := rollout.ParseBudget(charset.Decode(data))
 				if err != nil {
 					return &failure.Error{Code: failure.ExitUsage, Message: file + ": " + output.ProblemLines(err),
 						Try: "hoist help env budget lists all fields"}

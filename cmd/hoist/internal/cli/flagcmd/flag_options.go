@@ -13,6 +13,7 @@ import (
 	"github.com/hoistflags/hoist/cmd/hoist/internal/input"
 	"github.com/hoistflags/hoist/cmd/hoist/internal/output"
 	"github.com/hoistflags/hoist/internal/explain/sentence"
+	"github.com/hoistflags/hoist/internal/format/charset"
 	"github.com/hoistflags/hoist/internal/manifest"
 	hoistv1 "github.com/hoistflags/hoist/transport/api/hoist/v1"
 	"github.com/hoistflags/hoist/transport/client"
@@ -147,7 +148,7 @@ func readSchema(cmd *cobra.Command, source string) (*structpb.Value, error) {
 			return nil, err
 		}
 	}
-	document, err := manifest.Value(manifest.Text(data))
+	document, err := manifest.Value(charset.Decode(data))
 	if err != nil {
 		return nil, err
 	}

@@ -21,8 +21,9 @@ import (
 	hoistv1 "github.com/hoistflags/hoist/transport/api/hoist/v1"
 )
 
-const keyFileHelp = `--keys-from reads one key per line, or a column of a CSV file, in UTF-8 or UTF-16. The delimiter and a header row are detected. If the file
-is ambiguous, nothing is written and the error names the option that resolves it. All keys are written in one step, or none.`
+const keyFileHelp = `--keys-from reads one key per line, or a column of a CSV file, in UTF-8 or UTF-16. The first row is a key unless you pass --header or
+--column NAME. If the file is ambiguous, nothing is written and the error names the option that resolves it. All keys are written in one
+step, or none.`
 
 const (
 	maxKeyFile           = 512 << 20
@@ -57,8 +58,8 @@ func (k *keyFileOptions) addFlags(c *cobra.Command) {
 	f.StringVar(&k.options.Column, "column", "", "CSV column with the keys: its header, or its position from 1")
 	f.StringVar(&k.options.Delimiter, "delimiter", "",
 		"CSV delimiter: one character, tab, or none to read each line literally (default: detected)")
-	f.BoolVar(&k.options.Header, "header", false, "skip the first row of the key file (default: detected)")
-	f.BoolVar(&k.options.NoHeader, "no-header", false, "read the first row of the key file as a key")
+	f.BoolVar(&k.options.Header, "header", false, "skip the first row of the key file")
+	f.BoolVar(&k.options.NoHeader, "no-header", false, "read the first row of the key file as a key, even if it differs from the others")
 }
 
 // keyArguments returns the keys among args. The argument "-" is short for --keys-from -.

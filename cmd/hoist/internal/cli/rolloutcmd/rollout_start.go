@@ -15,7 +15,7 @@ import (
 	"github.com/hoistflags/hoist/cmd/hoist/internal/remote"
 	"github.com/hoistflags/hoist/fsm"
 	"github.com/hoistflags/hoist/fsm/model"
-	"github.com/hoistflags/hoist/internal/manifest"
+	"github.com/hoistflags/hoist/internal/format/charset"
 	"github.com/hoistflags/hoist/rollout"
 	hoistv1 "github.com/hoistflags/hoist/transport/api/hoist/v1"
 )
@@ -27,7 +27,7 @@ func readPlan(cmd *cobra.Command, path string) (string, string, error) {
 	if err != nil {
 		return "", "", err
 	}
-	plan, err := rollout.ParsePlan(manifest.Text(data))
+	plan, err := rollout.ParsePlan(charset.Decode(data))
 	if err != nil {
 		return "", "", &failure.Error{Code: failure.ExitUsage, Message: path + ": " + output.ProblemLines(err),
 			Try: "docs/reference/rollout-plans.md begins with a complete plan"}

@@ -15,7 +15,7 @@ import (
 	"github.com/hoistflags/hoist/cmd/hoist/internal/output"
 	"github.com/hoistflags/hoist/cmd/hoist/internal/remote"
 	"github.com/hoistflags/hoist/fsm"
-	"github.com/hoistflags/hoist/internal/manifest"
+	"github.com/hoistflags/hoist/internal/format/charset"
 	hoistv1 "github.com/hoistflags/hoist/transport/api/hoist/v1"
 )
 
@@ -98,7 +98,7 @@ func templatePlan(c *cobra.Command, file string, stored *hoistv1.Template) (stri
 		return string(data), err
 	}
 	data, err := input.ReadFile(c, file)
-	return string(manifest.Text(data)), err
+	return string(charset.Decode(data)), err
 }
 
 func templateListCommand(a *command.App) *cobra.Command {

@@ -16,6 +16,7 @@ import (
 	"github.com/go-json-experiment/json/jsontext"
 	"go.yaml.in/yaml/v4"
 
+	"github.com/hoistflags/hoist/internal/format/charset"
 	"github.com/hoistflags/hoist/internal/manifest"
 )
 
@@ -56,7 +57,7 @@ type splice struct {
 }
 
 func parseFile(source manifest.Source) (f *file, err error) {
-	data := manifest.Text(source.Data)
+	data := charset.Decode(source.Data)
 	f = &file{
 		isJSON: strings.EqualFold(path.Ext(source.Name), ".json") && json.Valid(data), crlf: bytes.Contains(data, []byte("\r\n")),
 		anchors: map[*yaml.Node]*yaml.Node{}, unvisited: map[string][]element{}, listEnds: map[*yaml.Node]span{},

@@ -1,1 +1,0 @@
-import{b as o,c as r}from"./chunk-2NGRTN4V.js";import"./chunk-JRHM4YFC.js";import"./chunk-WG7VS7DH.js";import"./chunk-TB35SYJO.js";import"./chunk-5R5L24JA.js";import"./chunk-U6TSWSPM.js";import"./chunk-HU3YG6YO.js";import"./chunk-UQVJ3SMB.js";import"./chunk-MTPBUVTI.js";import"./chunk-DQ7DKYHU.js";export{r as Experiment,o as State};

@@ -1,1 +1,0 @@
-import{a as o,b as r}from"./chunk-DLPTW5JH.js";import"./chunk-GLHZPDNA.js";import"./chunk-U6TSWSPM.js";import"./chunk-WWSFKZF4.js";import"./chunk-SJEBAUIB.js";import"./chunk-HU3YG6YO.js";import"./chunk-UQVJ3SMB.js";import"./chunk-MTPBUVTI.js";import"./chunk-DQ7DKYHU.js";export{r as ReviewActions,o as confirmCancel};

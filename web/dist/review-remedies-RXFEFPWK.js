@@ -1,1 +1,0 @@
-import{a as o,b as r,c as m}from"./chunk-WWSFKZF4.js";import"./chunk-SJEBAUIB.js";import"./chunk-HU3YG6YO.js";import"./chunk-UQVJ3SMB.js";import"./chunk-MTPBUVTI.js";import"./chunk-DQ7DKYHU.js";export{o as editActions,r as editAlternative,m as unblockActions};

@@ -84,8 +84,8 @@ func hoistDifference(b block) *experiment.Difference {
 	x := &model.Experiment{Metrics: []model.MetricOutcomes{{
 		Metric: model.OutcomeMetric{Kind: model.OutcomeRate, Good: model.GoodUp},
 		Arms: []model.OutcomeCount{
-			{People: b.Control.People, Events: b.Control.Events},
-			{People: b.Treatment.People, Events: b.Treatment.Events},
+			{Users: b.Control.People, Events: b.Control.Events},
+			{Users: b.Treatment.People, Events: b.Treatment.Events},
 		},
 		Evidence: make([]model.OutcomeProofs, 1),
 	}}}

@@ -56,14 +56,14 @@ func checkSingleOwner(e Entry, env *fsm.Environment) (out []Violation) {
 	for _, f := range env.Flags() {
 		owners := map[string]string{}
 		for _, x := range env.Overrides(f.Key) {
-			if x.Seat == "" {
+			if x.Controls == "" {
 				continue
 			}
-			if other, taken := owners[x.Seat]; taken {
+			if other, taken := owners[x.Controls]; taken {
 				out = append(out, newViolation(OneController, e.Applied,
-					"entry %d: target %s of flag %s has two owners, %s and %s", e.Index, x.Seat, f.Key, other, x.Owner))
+					"entry %d: target %s of flag %s has two owners, %s and %s", e.Index, x.Controls, f.Key, other, x.Owner))
 			}
-			owners[x.Seat] = x.Owner
+			owners[x.Controls] = x.Owner
 		}
 	}
 	return out
@@ -133,7 +133,7 @@ func (w *rolloutWatch) checkEvent(e Entry, event model.Event, r *model.Rollout, 
 func (w *rolloutWatch) checkHold(e Entry, event model.Event, r *model.Rollout, bad func(int, string, ...any)) {
 	from := event.From
 	began, held := w.holdStarts[from]
-	if !held || from >= len(r.Steps()) || event.Move != model.RolloutActionAdvance && event.Move != model.RolloutActionComplete {
+	if !held || from >= len(r.Steps()) || event.Action != model.RolloutActionAdvance && event.Action != model.RolloutActionComplete {
 		return
 	}
 	hold := r.Steps()[from].Hold

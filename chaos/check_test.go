@@ -186,7 +186,7 @@ func TestCheck_DetectsEachViolation(t *testing.T) {
 			voters(x, "s1", "s2")
 			voters(x, "s2")
 			x.applySystemCommand(2, fsm.LeaderEstablished{
-				Term: 2, ServerID: "s1", LawLow: fsm.OldestStateVersion, LawHigh: fsm.StateVersion,
+				Term: 2, ServerID: "s1", OldestVersion: fsm.OldestStateVersion, NewestVersion: fsm.StateVersion,
 			})
 		}},
 	} {

@@ -83,7 +83,7 @@ func promotionCommand(in Input, scope model.Scope) (fsm.Command, error) {
 	case Promote:
 		return fsm.OpenPromotion{Scope: scope, Source: Rollouts, Type: fsm.PromotionFull}, nil
 	case Step:
-		command := fsm.TransitionChange{Scope: scope, ID: in.Key, Move: fsm.ChangeAction(in.Value)}
+		command := fsm.TransitionChange{Scope: scope, ID: in.Key, Action: fsm.ChangeAction(in.Value)}
 		if in.Plan != "" {
 			at, err := time.Parse(time.RFC3339Nano, in.Plan)
 			if err != nil {
@@ -106,7 +106,7 @@ func controlCommand(in Input, scope model.Scope) (fsm.Command, error) {
 		}
 		return fsm.StartRollout{Scope: scope, Plan: plan, Supersede: in.Value == "supersede"}, nil
 	case Move:
-		return fsm.TransitionRollout{Scope: scope, ID: in.Key, Move: model.RolloutAction(in.Value), Reason: "chaos"}, nil
+		return fsm.TransitionRollout{Scope: scope, ID: in.Key, Action: model.RolloutAction(in.Value), Reason: "chaos"}, nil
 	case Create, Template, Cancel:
 		return guardCommand(in, scope), nil
 	case Freeze:

@@ -323,7 +323,7 @@ func diskDefects() []defect {
 				{"if !m.full.Load() {\n\t\treturn attempt{}, true", "if PLANTED || !m.full.Load() {\n\t\treturn attempt{}, true"},
 			}, test: rejects},
 		{name: "ballast-kept", symptom: "the reserved space is not given up when a write finds no space", folder: "cluster",
-			edits: []sourceEdit{forceTrue("m.node.stores.Room.Ballast() == 0 {")}, test: noSpace},
+			edits: []sourceEdit{forceTrue("m.node.stores.DiskSpace.Ballast() == 0 {")}, test: noSpace},
 		{name: "vote-not-waited-for", symptom: "a vote that finds no space is an error like any other", folder: "cluster",
 			edits: []sourceEdit{forceFalse("op == opSet && IsFull(err) && !l.isClosed()")}, test: noSpace},
 		{

@@ -57,11 +57,11 @@ func requireCompleteRolloutArchive(t *testing.T, dir string, rows uint64) {
 	report, err := archive.Verify(folder)
 	require.NoError(t, err)
 	require.Empty(t, report.Findings)
-	require.Equal(t, []uint64{1, rows, rows}, []uint64{report.First, report.Last, report.Rows})
+	require.Equal(t, []uint64{1, rows, rows}, []uint64{report.First, report.Last, report.Events})
 	a, err := archive.Open(folder)
 	require.NoError(t, err)
 	defer func() { require.NoError(t, a.Close()) }()
-	kept, err := a.Rows(0, 1<<20, 1<<30)
+	kept, err := a.AuditEvents(0, 1<<20, 1<<30)
 	require.NoError(t, err)
 	for _, row := range kept {
 		require.NotNil(t, row.Record, "row %d", row.Seq)

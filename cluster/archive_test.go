@@ -49,7 +49,7 @@ func TestAuditArchive_KeepsEvictedEvents(t *testing.T) {
 	report, err := archive.Verify(filepath.Join(dir, "audit"))
 	require.NoError(t, err)
 	require.Empty(t, report.Findings)
-	require.Equal(t, model.AuditReport{Rows: seq, First: 1, Last: seq, Hash: hash}, report)
+	require.Equal(t, model.AuditReport{Events: seq, First: 1, Last: seq, Hash: hash}, report)
 }
 
 func TestAuditArchive_BackfillsAfterSnapshotInstall(t *testing.T) {

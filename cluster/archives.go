@@ -53,13 +53,13 @@ func (as *archiveSet) open() error {
 func (as *archiveSet) config(kind byte) archiver.Config {
 	n := as.node
 	return archiver.Config{
-		DataDir:   n.cfg.DataDir,
-		Store:     n.cfg.Store,
-		Log:       n.log,
-		Peers:     n.peers.otherServers,
-		Ask:       n.peers.requester(kind),
-		Retention: n.cfg.ArchiveRetention,
-		Now:       n.cfg.Hooks.Wall,
+		DataDir:     n.cfg.DataDir,
+		Store:       n.cfg.Store,
+		Log:         n.log,
+		Peers:       n.peers.otherServers,
+		SendRequest: n.peers.requester(kind),
+		Retention:   n.cfg.ArchiveRetention,
+		Now:         n.cfg.Hooks.Wall,
 	}
 }
 

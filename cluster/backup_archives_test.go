@@ -58,7 +58,7 @@ func verifyAndReadArchive(t *testing.T, a *archive.Archive) (model.AuditReport, 
 	require.NoError(t, err)
 	report.Complete(report.Last+1, "files")
 	require.Empty(t, report.Findings)
-	rows, err := a.Rows(0, 1<<20, 1<<30)
+	rows, err := a.AuditEvents(0, 1<<20, 1<<30)
 	require.NoError(t, err)
 	return report, rows
 }

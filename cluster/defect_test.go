@@ -358,5 +358,5 @@ func TestRecover_StopBeforeUsesOlderSnapshot(t *testing.T) {
 	report, err := archive.Verify(filepath.Join(s.config.DataDir, "audit"))
 	require.NoError(t, err)
 	seq, hash := s.state().AuditHead()
-	require.Equal(t, model.AuditReport{Rows: seq, First: 1, Last: seq, Hash: hash}, report)
+	require.Equal(t, model.AuditReport{Events: seq, First: 1, Last: seq, Hash: hash}, report)
 }

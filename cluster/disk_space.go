@@ -49,7 +49,7 @@ func (c *Config) diskLimits(size uint64) (low, full, ballast uint64) {
 
 // watch checks the disk once a second, and immediately after a write fails for lack of space.
 func (m *diskMonitor) watch() {
-	if m.node.stores.Room == nil {
+	if m.node.stores.DiskSpace == nil {
 		return
 	}
 	tick := time.NewTicker(diskCheckInterval)
@@ -70,14 +70,14 @@ func (m *diskMonitor) watch() {
 // check compares the free space with the thresholds and acts on the result. The ballast counts as used even while the file is deleted,
 // because that space is for recovery and not for new writes.
 func (m *diskMonitor) check() error {
-	free, size, err := m.node.stores.Room.Space()
+	free, size, err := m.node.stores.DiskSpace.Space()
 	if err != nil {
 		return err
 	}
 	m.free.Store(free)
 	m.size.Store(size)
 	low, full, ballast := m.node.cfg.diskLimits(size)
-	missing := ballast - min(ballast, uint64(m.node.stores.Room.Ballast()))
+	missing := ballast - min(ballast, uint64(m.node.stores.DiskSpace.Ballast()))
 	usable := free - min(free, missing)
 	switch was := m.full.Load(); {
 	case !was && usable < full:
@@ -107,7 +107,7 @@ func (m *diskMonitor) check() error {
 	}
 	m.compacted = false
 	if missing > 0 && usable >= full+full/10 {
-		return m.node.stores.Room.SetBallast(int64(ballast))
+		return m.node.stores.DiskSpace.SetBallast(int64(ballast))
 	}
 	return nil
 }
@@ -130,17 +130,17 @@ func (m *diskMonitor) outOfSpace() bool {
 	case m.writeFailed <- struct{}{}:
 	default:
 	}
-	if m.node.stores.Room == nil {
+	if m.node.stores.DiskSpace == nil {
 		return false
 	}
 	if !m.full.Swap(true) {
 		m.node.log.Error("the disk is full: this server rejects ordinary writes and transfers leadership until space is free again",
 			"fix", "free space on the disk of the data directory, or make it larger; no restart is needed")
 	}
-	if m.node.stores.Room.Ballast() == 0 {
+	if m.node.stores.DiskSpace.Ballast() == 0 {
 		return false
 	}
-	if err := m.node.stores.Room.SetBallast(0); err != nil {
+	if err := m.node.stores.DiskSpace.SetBallast(0); err != nil {
 		m.node.log.Error("the reserve file \"ballast\" could not be deleted, so the disk stays full", "error", err)
 		return false
 	}

@@ -11,12 +11,12 @@ import (
 // close the journal before the node.
 func (n *Node) OpenEvents(dir string, received func(records []byte)) (*journal.Journal, error) {
 	j, err := journal.Open(journal.Config{
-		Dir:      dir,
-		Server:   n.id(),
-		Log:      n.log,
-		Peers:    n.peers.otherServers,
-		Ask:      n.peers.requester(kindEvents),
-		Received: received,
+		Dir:         dir,
+		Server:      n.id(),
+		Log:         n.log,
+		Peers:       n.peers.otherServers,
+		SendRequest: n.peers.requester(kindEvents),
+		Received:    received,
 	})
 	if err != nil {
 		return nil, err

@@ -127,10 +127,10 @@ func (i *Inspection) checkDirectory() {
 
 // checkFreeSpace compares the free space with the default thresholds.
 func (i *Inspection) checkFreeSpace(stores *storage.Stores) {
-	if stores.Room == nil {
+	if stores.DiskSpace == nil {
 		return
 	}
-	free, size, err := stores.Room.Space()
+	free, size, err := stores.DiskSpace.Space()
 	if err != nil {
 		i.addFinding(SeverityWarning, "check the file system", "the free disk space cannot be read: %v", err)
 		return

@@ -56,7 +56,7 @@ type peerState struct {
 	DiskFree      uint64        `json:"disk_free,omitempty"`
 	DiskSize      uint64        `json:"disk_size,omitempty"` // 0 if unknown
 	DiskFull      bool          `json:"disk_full,omitempty"` // it rejects writes
-	// milliseconds since it was upgraded to LawHigh; 0 if it started with that version
+	// milliseconds since it was upgraded to NewestVersion; 0 if it started with that version
 	Upgraded  int64 `json:"upgraded,omitempty"`
 	RaisesIn  int64 `json:"raises_in,omitempty"` // leader only: milliseconds until it activates the next state version
 	Archiving bool  `json:"archiving,omitempty"` // its archives have not yet caught up in this epoch

@@ -131,13 +131,13 @@ func rewriteAsSingleVoter(stores *storage.Stores, id storage.Identity, state *fs
 	address, transport := raft.NewInmemTransport("")
 	self := raft.Configuration{Servers: []raft.Server{{ID: c.LocalID, Address: address}}}
 	log := &storage.GuardedLog{
-		LogStore: stores.Log,
-		Stable:   stores.Stable,
-		Duration: newMetrics().fsync,
-		Fail:     func(error) {},
-		Isolate:  func() {},
-		MakeRoom: func() bool { return false },
-		Absent:   func() {},
+		LogStore:  stores.Log,
+		Stable:    stores.Stable,
+		Duration:  newMetrics().fsync,
+		Fail:      func(error) {},
+		Isolate:   func() {},
+		FreeSpace: func() bool { return false },
+		Absent:    func() {},
 	}
 	err := raft.RecoverCluster(c, recoveredMachine{state}, log, log, recoveredSnapshots{stores.Snapshots, state.Index()}, transport, self)
 	if err != nil {

@@ -179,10 +179,10 @@ func (rs *restorer) replaceState(ctx context.Context, state *fsm.State) (err err
 	err = rs.node.raft().Restore(&meta, content, restoreTimeout(ctx))
 	if err == nil {
 		command := fsm.LeaderEstablished{
-			Term:     rs.node.raft().CurrentTerm(),
-			ServerID: rs.node.id(),
-			LawLow:   fsm.OldestStateVersion,
-			LawHigh:  fsm.StateVersion,
+			Term:          rs.node.raft().CurrentTerm(),
+			ServerID:      rs.node.id(),
+			OldestVersion: fsm.OldestStateVersion,
+			NewestVersion: fsm.StateVersion,
 		}
 		// The backup's time may be ahead of the local clock, and log time must never decrease.
 		err = rs.node.proposeSystem(ctx, command, max(now, rs.node.cfg.Hooks.Wall().UnixMilli()))

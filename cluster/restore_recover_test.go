@@ -142,7 +142,7 @@ func TestRestore_IntoAnotherCluster(t *testing.T) {
 	require.NoError(t, err)
 	require.Empty(t, report.Findings, "the rows follow the restored ones")
 	seq, hash := store.State().AuditHead()
-	require.Equal(t, model.AuditReport{Rows: seq, First: 1, Last: seq, Hash: hash}, report)
+	require.Equal(t, model.AuditReport{Events: seq, First: 1, Last: seq, Hash: hash}, report)
 	aside, err := filepath.Glob(filepath.Join(dir, "audit", "*.parted*"))
 	require.NoError(t, err)
 	require.NotEmpty(t, aside, "what this cluster did before is kept")

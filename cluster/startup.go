@@ -122,12 +122,12 @@ func (s startup) openStores() (err error) {
 	}
 	s.identity.Store(&id)
 	s.disk = &storage.GuardedLog{
-		LogStore: s.stores.Log,
-		Stable:   s.stores.Stable,
-		Duration: s.metrics.fsync,
-		Fail:     s.fail,
-		Isolate:  s.isolate,
-		MakeRoom: s.diskMonitor.outOfSpace,
+		LogStore:  s.stores.Log,
+		Stable:    s.stores.Stable,
+		Duration:  s.metrics.fsync,
+		Fail:      s.fail,
+		Isolate:   s.isolate,
+		FreeSpace: s.diskMonitor.outOfSpace,
 		Absent: func() {
 			s.appends.recordBlocked()
 			s.terms.endTerm()
@@ -206,15 +206,15 @@ func (s startup) openNetwork() error {
 	}
 	// Heard is a closure because n.transport is created below.
 	cfg := peer.Config{
-		Cluster:   s.cfg.ClusterName,
-		ClusterID: s.clusterID,
-		ServerID:  s.id(),
-		Advertise: s.cfg.PeerAdvertise,
-		Address:   s.peers.addressOf,
-		Name:      s.membership.nameOf,
-		Heard:     func(id string) { s.transport.RecordContact(id) },
-		Answer:    s.peers.handleRequest,
-		Log:       s.log,
+		Cluster:       s.cfg.ClusterName,
+		ClusterID:     s.clusterID,
+		ServerID:      s.id(),
+		Advertise:     s.cfg.PeerAdvertise,
+		Address:       s.peers.addressOf,
+		Name:          s.membership.nameOf,
+		Heard:         func(id string) { s.transport.RecordContact(id) },
+		HandleRequest: s.peers.handleRequest,
+		Log:           s.log,
 	}
 	hooks := s.cfg.Hooks.Network
 	if hooks != nil {

@@ -42,8 +42,8 @@ func TestAmend_RestartsNoScheduledRequest(t *testing.T) {
 			n.putFlags(flagServingOn("a", ""))
 			n.mustApply(fsm.SetEnabled{Scope: dev, Key: "a", Enabled: !c.enables})
 			id, at := n.openEdit(0, fsm.SetEnabled{Scope: dev, Key: "a", Enabled: c.enables}), n.now+time.Hour.Milliseconds()
-			n.mustApply(fsm.TransitionChange{Scope: dev, ID: id, Move: fsm.ChangeActionSchedule, At: at})
-			backup, action := n.store.State(), fsm.TransitionChange{Scope: dev, ID: id, Move: c.since, Comment: "why"}
+			n.mustApply(fsm.TransitionChange{Scope: dev, ID: id, Action: fsm.ChangeActionSchedule, At: at})
+			backup, action := n.store.State(), fsm.TransitionChange{Scope: dev, ID: id, Action: c.since, Comment: "why"}
 			if c.since == fsm.ChangeActionSchedule {
 				action.At = at + 1
 			}
@@ -62,7 +62,7 @@ func TestAmend_RestartsNoScheduledRequest(t *testing.T) {
 func TestAmend_RestartsNoSchedule(t *testing.T) {
 	launch := model.Schedule{Flag: "a", Action: model.ActionEnable, Start: instantAfterMinutes(10)}
 	permanent, window, end := launch, launch, launch
-	permanent.Land, window.End, end.Action = true, instantAfterMinutes(20), model.ActionDisable
+	permanent.Permanent, window.End, end.Action = true, instantAfterMinutes(20), model.ActionDisable
 	sale := window
 	sale.Action, sale.Variant = model.ActionValue, "on"
 	for _, c := range []struct {

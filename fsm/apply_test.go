@@ -30,7 +30,7 @@ func TestLeaderEstablished_OnlyFirstSetsClusterIdentity(t *testing.T) {
 	require.Equal(t, epoch, n.store.State().Epoch())
 	n.term = 5
 	out := n.apply(&fsm.Proposal{Actor: model.Actor{Kind: model.ActorSystem}, Command: n.encode(fsm.LeaderEstablished{
-		Term: 5, ServerID: "b", ClusterID: "other", Epoch: "other", LawLow: fsm.OldestStateVersion, LawHigh: fsm.StateVersion})})
+		Term: 5, ServerID: "b", ClusterID: "other", Epoch: "other", OldestVersion: fsm.OldestStateVersion, NewestVersion: fsm.StateVersion})})
 	require.NoError(t, out.Err)
 	require.Equal(t, epoch, n.store.State().Epoch())
 	require.Equal(t, clusterID, n.store.State().ClusterID())
@@ -306,8 +306,8 @@ func TestApply_NamesInvalidFieldOfCommand(t *testing.T) {
 		command     fsm.Command
 		field, code string
 	}{
-		{fsm.TransitionExperiment{Scope: dev, Key: "x", Move: model.ExperimentShip}, "/variant", "command.required"},
-		{fsm.TransitionExperiment{Scope: dev, Key: "x", Move: model.ExperimentKeep, Variant: "on"}, "/variant", "experiment.variant"},
+		{fsm.TransitionExperiment{Scope: dev, Key: "x", Action: model.ExperimentShip}, "/variant", "command.required"},
+		{fsm.TransitionExperiment{Scope: dev, Key: "x", Action: model.ExperimentKeep, Variant: "on"}, "/variant", "experiment.variant"},
 		{fsm.Commit{Scope: dev, Change: strings.Repeat("x", 1000)}, "/change", "command.change"},
 		{
 			fsm.OpenPromotion{Scope: dev, Source: "qa", Type: fsm.PromotionPattern, KeyPatterns: []string{"a*", "[ab]?"}},

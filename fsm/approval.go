@@ -63,7 +63,7 @@ func (s *State) ApprovalLapsed(e *Environment, c *Change, a ChangeApproval) bool
 func (s *State) CheckReviewer(e *Environment, c *Change, by model.Actor) (approved bool, err error) {
 	ct := s.trialTransition(e, c, by, 0)
 	ct.action = ChangeActionApprove
-	ct.command = TransitionChange{Scope: model.Scope{Tenant: e.tenant, Environment: e.key}, ID: c.ID, Move: ct.action}
+	ct.command = TransitionChange{Scope: model.Scope{Tenant: e.tenant, Environment: e.key}, ID: c.ID, Action: ct.action}
 	if err := Can(s, by, ct.command.Verb(), ct.command.target()); err != nil {
 		return false, err
 	}

@@ -198,7 +198,7 @@ func TestRolloutApproval_IgnoresRevokedApprover(t *testing.T) {
 		return n.createToken(name, model.Grant{Role: model.RoleApprover, Owner: owner})
 	}
 	approve := func(actor model.Actor) {
-		require.NoError(t, n.apply(n.proposalFrom(actor, fsm.TransitionRollout{Scope: dev, ID: id, Move: model.RolloutActionApprove})).Err)
+		require.NoError(t, n.apply(n.proposalFrom(actor, fsm.TransitionRollout{Scope: dev, ID: id, Action: model.RolloutActionApprove})).Err)
 	}
 	bob := approver("bob", "bob")
 	approve(bob)
@@ -215,9 +215,9 @@ func TestRolloutApproval_RejectsUserWhoRetried(t *testing.T) {
 	n.putFlags(flagServingOff("f"))
 	id := n.startRollout(planForFlagF(t, `[{"setWeight":10},{"approval":{"count":1}},{"setWeight":50},{"hold":{}}]`))
 	n.transitionRollout(id, model.RolloutActionAbort)
-	n.mustApplyAsUser("bob", fsm.TransitionRollout{Scope: dev, ID: id, Move: model.RolloutActionRetry})
+	n.mustApplyAsUser("bob", fsm.TransitionRollout{Scope: dev, ID: id, Action: model.RolloutActionRetry})
 	n.transitionAsController(id, model.RolloutActionAdvance)
-	approve := fsm.TransitionRollout{Scope: dev, ID: id, Move: model.RolloutActionApprove}
+	approve := fsm.TransitionRollout{Scope: dev, ID: id, Action: model.RolloutActionApprove}
 	n.requireRejected(model.KindDenied, approve)
 	n.requireProposalRejected(model.KindDenied, n.proposalFrom(userActor("bob"), approve))
 	for range 110 { // more events than a rollout keeps

@@ -35,8 +35,8 @@ func TestCheck_ChangeRequestCommands(t *testing.T) {
 		"edit without a title":        {fsm.EditChange{Scope: dev, ID: "c", Commands: commands}, ""},
 		"edit without commands":       {fsm.EditChange{Scope: dev, ID: "c"}, "/commands"},
 		"edit with a negative time":   {fsm.EditChange{Scope: dev, ID: "c", StartAt: new(int64(-1)), Commands: commands}, "/startAt"},
-		"rejection without a comment": {fsm.TransitionChange{Scope: dev, ID: "c", Move: fsm.ChangeActionReject}, "/comment"},
-		"return without a comment":    {fsm.TransitionChange{Scope: dev, ID: "c", Move: fsm.ChangeActionReturn}, "/comment"},
+		"rejection without a comment": {fsm.TransitionChange{Scope: dev, ID: "c", Action: fsm.ChangeActionReject}, "/comment"},
+		"return without a comment":    {fsm.TransitionChange{Scope: dev, ID: "c", Action: fsm.ChangeActionReturn}, "/comment"},
 		"64 KiB of named values":      {naming(64<<10 - len(`""`)), ""},
 		"more named values":           {naming(64 << 10), "/named"},
 		"24 KiB of rows":              {showing(24 << 10), ""},
@@ -44,7 +44,7 @@ func TestCheck_ChangeRequestCommands(t *testing.T) {
 		"unknown action":              {changeTransition(dev, "c", "merge"), "/move"},
 		"action of another command":   {changeTransition(dev, "c", fsm.ChangeActionEdit), "/move"},
 		"schedule without a time":     {changeTransition(dev, "c", fsm.ChangeActionSchedule), "/scheduledAt"},
-		"schedule with a time":        {fsm.TransitionChange{Scope: dev, ID: "c", Move: fsm.ChangeActionSchedule, At: 1}, ""},
+		"schedule with a time":        {fsm.TransitionChange{Scope: dev, ID: "c", Action: fsm.ChangeActionSchedule, At: 1}, ""},
 	} {
 		t.Run(name, func(t *testing.T) {
 			err := fsm.Check(c.command)

@@ -66,7 +66,7 @@ func (e *Environment) writtenNodes(commands []Command) (nodes []string) {
 // admission, because an error stored under the request ID would be replayed when the time does come.
 func checkChangeDue(s *State, c Command) error {
 	due, ok := c.(TransitionChange)
-	if !ok || due.Move != ChangeActionDue {
+	if !ok || due.Action != ChangeActionDue {
 		return nil
 	}
 	e, ok := s.Environment(due.Tenant, due.Environment)

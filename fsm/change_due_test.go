@@ -29,7 +29,7 @@ func TestScheduledChange_WaitsForFreeze(t *testing.T) {
 			n := newNode(t)
 			n.putFlags(flagServingOn("a", ""), flagWithPrerequisites("dependent", "a"), flagServingOn("other", ""))
 			id := n.openChangeAsUser("ann", dev, fsm.OpenChange{Scope: dev, Title: "t", Commands: []fsm.Command{c.command}})
-			n.mustApplyAsUser("ann", fsm.TransitionChange{Scope: dev, ID: id, Move: fsm.ChangeActionSchedule, At: n.now + 60_000})
+			n.mustApplyAsUser("ann", fsm.TransitionChange{Scope: dev, ID: id, Action: fsm.ChangeActionSchedule, At: n.now + 60_000})
 			if c.freeze.Scope, c.freeze.Reason = dev, "incident"; c.freeze.Of == model.OfTenant {
 				c.freeze.Environment = ""
 			}

@@ -47,7 +47,7 @@ func nodeWithApprovedRolloutAtHold(t *testing.T) (*node, string) {
 }
 
 func rolloutTransition(id string, move model.RolloutAction) fsm.TransitionRollout {
-	return fsm.TransitionRollout{Scope: dev, ID: id, Move: move, Reason: "reason"}
+	return fsm.TransitionRollout{Scope: dev, ID: id, Action: move, Reason: "reason"}
 }
 
 func TestLaunchApproval_StartNeedsEveryApproval(t *testing.T) {
@@ -268,7 +268,7 @@ func addSampleLaunches(n *node) {
 	rollout := model.RolloutID("p", n.mustApplyAsUser("ann", changeTransition(scope, id, fsm.ChangeActionApply)).Revision)
 	n.openChangeAsUser("ann", scope, fsm.OpenChange{
 		Scope: scope, Title: "skip",
-		Commands: []fsm.Command{fsm.TransitionRollout{ID: rollout, Move: model.RolloutActionSkip, Reason: "sample"}},
+		Commands: []fsm.Command{fsm.TransitionRollout{ID: rollout, Action: model.RolloutActionSkip, Reason: "sample"}},
 	})
 }
 

@@ -22,7 +22,7 @@ func (n *node) requireStopped(id string, startAt int64, reason string) {
 	require.Zero(n.t, c.NotBefore)
 	require.Equal(n.t, startAt, c.StartAt)
 	last := c.Events[len(c.Events)-1]
-	require.EqualValues(n.t, "reset-approvals", last.Move)
+	require.EqualValues(n.t, "reset-approvals", last.Action)
 	require.Contains(n.t, last.Comment, reason)
 	n.reloadFromSnapshot()
 }

@@ -178,7 +178,7 @@ func (ct *changeTransition) checkPermanentSchedules(at int64, c *Change) error {
 	for _, node := range c.Footprint.Writes {
 		key, isFlag := flagKey(node)
 		for _, x := range e.Overrides(key) {
-			if !isFlag || x.Schedule == nil || !x.Schedule.Land || x.Done() || x.Schedule.Start > model.Instant(at) {
+			if !isFlag || x.Schedule == nil || !x.Schedule.Permanent || x.Done() || x.Schedule.Start > model.Instant(at) {
 				continue
 			}
 			if !e.RunsSchedule(x) && c.merge == nil { // an expiry conflicts only with an edit of its key, which takes a merge to find
@@ -200,7 +200,7 @@ func (ct *changeTransition) checkPermanentSchedules(at int64, c *Change) error {
 func (s *State) runDueChange(e *Environment, c *Change) {
 	s.index, s.now = s.index+1, max(s.now, c.NotBefore)
 	s.freezeTable().endExpired()
-	due := TransitionChange{Scope: model.Scope{Tenant: e.tenant, Environment: e.key}, ID: c.ID, Move: ChangeActionDue}
+	due := TransitionChange{Scope: model.Scope{Tenant: e.tenant, Environment: e.key}, ID: c.ID, Action: ChangeActionDue}
 	p := &Proposal{Actor: model.Actor{Kind: model.ActorSystem}, At: s.now}
 	if s.version >= stateversion.MergedEdits {
 		p.Verdict = s.verdictOn(c)

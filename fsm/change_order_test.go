@@ -97,7 +97,7 @@ func TestScheduledChanges_InterruptionBlocksAllButReductions(t *testing.T) {
 			require.Contains(t, n.blockerKinds(dev, raise), model.KindConflict)
 			events := n.changeRequest(dev, raise).Events
 			require.Len(t, events, 3, "the block is announced once")
-			require.EqualValues(t, "block", events[2].Move)
+			require.EqualValues(t, "block", events[2].Action)
 			n.runDueChangeAt(monday, raise, fsm.ChangeFailed)
 			n.runDueChangeAt(monday+1000, lower, fsm.ChangeApplied)
 			n.runDueChangeAt(monday+2000, disable, fsm.ChangeApplied)
@@ -133,7 +133,7 @@ func TestScheduleChange_ReportsEarlierPermanentSchedule(t *testing.T) {
 	n := nodeRequiringOneApproval(t)
 	n.mustApply(putPercentageCommand(t, false, 10))
 	n.mustApply(fsm.PutSchedule{
-		Scope: dev, Schedule: &model.Schedule{Flag: "sale", Action: model.ActionEnable, Land: true, Start: model.Instant(friday)},
+		Scope: dev, Schedule: &model.Schedule{Flag: "sale", Action: model.ActionEnable, Permanent: true, Start: model.Instant(friday)},
 	})
 	id := n.openAndApprove(0, putPercentageCommand(t, true, 100))
 	require.Contains(t, n.requireRejected(model.KindConflict, scheduleChangeInMillisCommand(n, dev, id, monday-n.now)).Detail, "permanent")
@@ -293,7 +293,7 @@ func TestScheduleChange_OnlyWaitingPermanentSchedulesConflict(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			n := nodeOfVersion(t, fsm.StateVersion)
 			schedule := n.createSchedule(
-				model.Schedule{Flag: "a", Action: model.ActionDisable, Land: c.permanent, Start: model.Instant(friday)})
+				model.Schedule{Flag: "a", Action: model.ActionDisable, Permanent: c.permanent, Start: model.Instant(friday)})
 			if c.paused {
 				n.mustApply(fsm.SwitchSchedule{Scope: dev, Flag: "a", ID: schedule})
 			}
@@ -366,7 +366,7 @@ func TestScheduleChange_ConflictsOnlyWithPermanentScheduleOfTheSamePart(t *testi
 		t.Run(name, func(t *testing.T) {
 			n := nodeOfVersion(t, fsm.StateVersion)
 			n.mustApply(devBatch(putSaleWithRules(t, "a country DE on", "b country FR off"), config("30", ""), trial(`"ann","bob"`)))
-			c.schedule.Start, c.schedule.Land = model.Instant(friday), true
+			c.schedule.Start, c.schedule.Permanent = model.Instant(friday), true
 			schedule := n.createSchedule(c.schedule)
 			blockers := n.blockerTexts(dev, n.openEdit(monday, c.request), userActor("ann"))
 			if c.conflicts {

@@ -28,7 +28,7 @@ func (n *node) openAndApprove(startAt int64, commands ...fsm.Command) string {
 
 // The request changes the flag f, which needs base, and the segment s. The flag user needs f.
 func TestOutdatedChange_OnlyRelatedEditsResetApprovals(t *testing.T) {
-	landing := &model.Schedule{Flag: "base", Action: model.ActionDisable, Land: true, Start: model.Instant(startMillis + 60_000)}
+	landing := &model.Schedule{Flag: "base", Action: model.ActionDisable, Permanent: true, Start: model.Instant(startMillis + 60_000)}
 	described := `{"description":"new",` + flagWithPrerequisites("user", "f")[1:]
 	for name, c := range map[string]struct {
 		meanwhile []fsm.Command
@@ -200,7 +200,7 @@ func TestOutdatedChange_AnnouncesResetOnlyIfSomethingIsLost(t *testing.T) {
 			n.mustApply(fsm.SetEnabled{Scope: dev, Key: "a"})
 			change := n.changeRequest(dev, id)
 			require.Equal(t, fsm.ChangePending, change.Status)
-			require.Equal(t, c.reset, change.Events[len(change.Events)-1].Move == "reset-approvals")
+			require.Equal(t, c.reset, change.Events[len(change.Events)-1].Action == "reset-approvals")
 		})
 	}
 }

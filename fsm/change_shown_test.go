@@ -86,7 +86,7 @@ func TestShownEffect_ApprovalOfAGrownEffectReplacesTheEarlierApprovals(t *testin
 	require.Len(t, c.Approvals, 1)
 	require.Equal(t, userActor("cid"), c.Approvals[0].By)
 	require.Equal(t, []string{"second"}, n.approvedRows(id))
-	require.Equal(t, fsm.ChangeActionApprove, c.Events[len(c.Events)-1].Move)
+	require.Equal(t, fsm.ChangeActionApprove, c.Events[len(c.Events)-1].Action)
 }
 
 func TestShownEffect_ApproverMustHaveSeenIt(t *testing.T) {

@@ -111,7 +111,7 @@ func TestStartTime_OfPromotion(t *testing.T) {
 	n.requireRejected(model.KindState, scheduleChangeInMillisCommand(n, staging, id, 1000))
 	n.putFlagsIn(staging, flagServingOff("a"))
 	events := n.changeRequest(staging, id).Events
-	require.EqualValues(t, "block", events[len(events)-1].Move)
+	require.EqualValues(t, "block", events[len(events)-1].Action)
 }
 
 func TestStartTime_EditOfScheduledRequestKeepsItsTime(t *testing.T) {

@@ -78,7 +78,7 @@ func (n *node) makePromotionOverdue(scope model.Scope, id string, way []fsm.Chan
 func (n *node) runDueChange(scope model.Scope, id string) fsm.Outcome {
 	return n.apply(&fsm.Proposal{
 		RequestID: "promotion/" + id + "/execute", Actor: model.Actor{Kind: model.ActorSystem, ID: "pilot"}, ControllerTerm: n.term,
-		Command: n.encode(fsm.TransitionChange{Scope: scope, ID: id, Move: fsm.ChangeActionDue}),
+		Command: n.encode(fsm.TransitionChange{Scope: scope, ID: id, Action: fsm.ChangeActionDue}),
 	})
 }
 

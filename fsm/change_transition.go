@@ -230,7 +230,7 @@ func (c *Change) displayName() string {
 
 // perform executes the action. beginChange has already checked that the status allows it.
 func (ct *changeTransition) perform(c TransitionChange) error {
-	switch c.Move {
+	switch c.Action {
 	case ChangeActionValidate:
 		return ct.validatePromotion()
 	case ChangeActionApprove:
@@ -243,7 +243,7 @@ func (ct *changeTransition) perform(c TransitionChange) error {
 			ct.change.NotBefore = 0
 		}
 		ct.change.Status, ct.change.Cause = ChangeRejected, c.Comment
-		if c.Move == ChangeActionReturn {
+		if c.Action == ChangeActionReturn {
 			// The edited request will have a different diff, which needs its own approvals.
 			ct.change.Status, ct.change.Approvals = ChangeRequested, nil
 		}
@@ -309,7 +309,7 @@ func (c *Change) isAuthor(a model.Actor, same func(a, b model.Actor) bool) bool 
 		return true
 	}
 	for _, e := range slices.Backward(c.Events) {
-		if e.Move == ChangeActionEdit {
+		if e.Action == ChangeActionEdit {
 			return same(a, e.Actor) || same(a, c.Author)
 		}
 	}
@@ -419,10 +419,10 @@ func (ct *changeTransition) checkIndependentExecutor() error {
 func (c *Change) revalidatedBy() (by model.Actor, ok bool) {
 	for _, e := range slices.Backward(c.Events) {
 		switch {
-		case e.Move != ChangeActionValidate:
-		case e.Was == nil || e.Was.Validation == nil:
+		case e.Action != ChangeActionValidate:
+		case e.Previous == nil || e.Previous.Validation == nil:
 			return by, false
-		case e.Was.Validation.Hash != c.Hash:
+		case e.Previous.Validation.Hash != c.Hash:
 			return e.Actor, true
 		}
 	}

@@ -87,6 +87,6 @@ func TestTransitionChange_CommentCannotSetAGuard(t *testing.T) {
 func TestChangeEvent_HasNoPreviousValuesIfNothingWasReplaced(t *testing.T) {
 	n := nodeOfVersion(t, fsm.StateVersion)
 	events := n.changeRequest(dev, n.openAndApprove(0, fsm.SetEnabled{Key: "a"})).Events
-	require.Equal(t, fsm.ChangeActionApprove, events[1].Move)
-	require.Nil(t, events[1].Was)
+	require.Equal(t, fsm.ChangeActionApprove, events[1].Action)
+	require.Nil(t, events[1].Previous)
 }

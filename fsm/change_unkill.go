@@ -76,10 +76,10 @@ func (ct *changeTransition) checkUnkillAuthorized() error {
 // scheduled it.
 func (c *Change) scheduledBy() (by model.Actor, ok bool) {
 	for _, e := range slices.Backward(c.Events) {
-		if c.Status != ChangeScheduled || e.To != ChangeScheduled || e.Move == ChangeActionEdit {
+		if c.Status != ChangeScheduled || e.To != ChangeScheduled || e.Action == ChangeActionEdit {
 			break
 		}
-		if e.Move == ChangeActionSchedule {
+		if e.Action == ChangeActionSchedule {
 			return e.Actor, true
 		}
 	}

@@ -72,7 +72,7 @@ func TestProposedUnkill_IsScheduledOnlyByOperator(t *testing.T) {
 			n := newKilledFlagTeam(t, fsm.StateVersion, 0)
 			at := n.now + 3_600_000
 			id := n.proposeUnkill(at)
-			move := fsm.TransitionChange{Scope: dev, ID: id, Move: action, At: at}
+			move := fsm.TransitionChange{Scope: dev, ID: id, Action: action, At: at}
 			n.mustApplyAs(n.approver, move)
 			require.Equal(t, fsm.ChangePending, n.changeRequest(dev, id).Status)
 			n.mustApplyAs(n.operator, move)
@@ -95,8 +95,8 @@ func TestProposedUnkill_EarlierTimeNeedsOperatorAgain(t *testing.T) {
 		n := newKilledFlagTeam(t, fsm.StateVersion, 0)
 		at := n.now + 3_600_000
 		id := n.proposeUnkill(at)
-		n.mustApplyAs(n.operator, fsm.TransitionChange{Scope: dev, ID: id, Move: action, At: at})
-		n.mustApplyAs(n.editor, fsm.TransitionChange{Scope: dev, ID: id, Move: fsm.ChangeActionSchedule, At: at - 60_000})
+		n.mustApplyAs(n.operator, fsm.TransitionChange{Scope: dev, ID: id, Action: action, At: at})
+		n.mustApplyAs(n.editor, fsm.TransitionChange{Scope: dev, ID: id, Action: fsm.ChangeActionSchedule, At: at - 60_000})
 		require.Equal(t, fsm.ChangePending, n.changeRequest(dev, id).Status)
 	}
 }
@@ -107,7 +107,7 @@ func TestProposedUnkill_CannotBeAddedUnderOperatorsName(t *testing.T) {
 	require.Equal(t, fsm.ChangeApproved, n.changeRequest(dev, id).Status)
 	n.mustApplyAs(n.editor, fsm.EditChange{Scope: dev, ID: id, Commands: []fsm.Command{fsm.Unkill{Scope: dev, Key: "a"}}})
 	n.requireDenied(n.editor, changeTransition(dev, id, fsm.ChangeActionApply))
-	n.requireDenied(n.editor, fsm.TransitionChange{Scope: dev, ID: id, Move: fsm.ChangeActionSchedule, At: n.now + 60_000})
+	n.requireDenied(n.editor, fsm.TransitionChange{Scope: dev, ID: id, Action: fsm.ChangeActionSchedule, At: n.now + 60_000})
 	n.requireServed("off")
 }
 
@@ -157,7 +157,7 @@ func TestProposedUnkill_NeverRunsWithoutOperator(t *testing.T) {
 				fsm.ChangeActionApprove, fsm.ChangeActionApply, fsm.ChangeActionSchedule, fsm.ChangeActionEdit, fsm.ChangeActionDue,
 			}).Draw(r, "action"))
 			var command fsm.Command = move
-			switch move.Move {
+			switch move.Action {
 			case fsm.ChangeActionSchedule:
 				move.At = n.now + delays.Draw(r, "delay")
 				command = move

@@ -91,12 +91,12 @@ func (r *release) planShown(kind string, percent, minutes int, rest ...fsm.Comma
 		require.Equal(r.t, fsm.ChangeScheduled, c.Status)
 		return c.ID, func() {
 			if r.now = at; r.changeRequest(dev, c.ID).Status == fsm.ChangeScheduled {
-				r.submit(fsm.TransitionChange{Scope: dev, ID: c.ID, Move: fsm.ChangeActionDue})
+				r.submit(fsm.TransitionChange{Scope: dev, ID: c.ID, Action: fsm.ChangeActionDue})
 			}
 		}
 	}
 	s := &model.Schedule{Flag: "f", Rule: r.rule, Action: model.ActionPercentage, Variant: "on", Weight: percent * 1000,
-		Start: model.Instant(at), Land: kind == "permanent"}
+		Start: model.Instant(at), Permanent: kind == "permanent"}
 	id = model.ScheduleID(r.mustApply(r.asShown(fsm.PutSchedule{Scope: dev, Schedule: s})).Revision, 1)
 	return id, func() {
 		r.now = at
@@ -208,7 +208,7 @@ func TestChangeNotice_NamesAnOvertakenPartAndALostEffect(t *testing.T) {
 	noticeAfter := func(commands ...fsm.Command) string {
 		r.mustApply(devBatch(commands...))
 		for c := range new(changecheck.Watcher).Outdated(t.Context(), r.store.State(), r.devEnv(), time.UnixMilli(r.now)) {
-			r.submit(fsm.TransitionChange{Scope: dev, ID: c.ID, Move: fsm.ChangeActionRecheck})
+			r.submit(fsm.TransitionChange{Scope: dev, ID: c.ID, Action: fsm.ChangeActionRecheck})
 		}
 		return r.changeRequest(dev, id).Notice
 	}

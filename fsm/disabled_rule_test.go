@@ -121,7 +121,7 @@ func TestDisabledRule_CannotBeControlled(t *testing.T) {
 
 func TestDisabledRule_IsRejectedWhileControllerServesNoUser(t *testing.T) {
 	plan := planForFlagF(t, `[{"hold":{}},{"setWeight":100},{"hold":{}}]`)
-	plan.Seat = "rule:staff"
+	plan.Controls = "rule:staff"
 	experiment := fsm.PutExperiment{Scope: dev, Plan: &model.ExperimentPlan{Key: "colours", Flag: "f", Controls: "rule:staff",
 		Metric: "sales", Arms: []model.ExperimentArm{{Variant: "off", Weight: 50_000}, {Variant: "on", Weight: 50_000}}}}
 	for owner, commands := range map[string][]fsm.Command{

@@ -219,7 +219,7 @@ func (w *WriteEffect) changesBy(same flagrule.Comparison, kind model.ObjectKind,
 
 // servesAlike reports whether two overrides serve the same, now and later.
 func servesAlike(a, b model.Override) bool {
-	if a.Owner != b.Owner || a.Seat != b.Seat || !a.Result.Equal(b.Result) ||
+	if a.Owner != b.Owner || a.Controls != b.Controls || !a.Result.Equal(b.Result) ||
 		a.Effect != b.Effect && !bytes.Equal(a.Effect.Record(), b.Effect.Record()) {
 		return false
 	}
@@ -294,7 +294,7 @@ func (s FlagState) sameApartFromSwitches(other FlagState) bool {
 	a.Enabled, a.Archived = b.Enabled, b.Archived
 	rest := func(overrides []model.Override) []model.Override {
 		return slices.DeleteFunc(slices.Clone(overrides), func(x model.Override) bool {
-			return x.Owner == model.OwnerKill || x.Seat == model.TargetEnabled
+			return x.Owner == model.OwnerKill || x.Controls == model.TargetEnabled
 		})
 	}
 	return bytes.Equal(a.Canonical(), b.Canonical()) &&

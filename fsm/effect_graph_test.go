@@ -70,7 +70,7 @@ func TestServesAlike_IgnoresOnlyHistoryOfOverride(t *testing.T) {
 	}{
 		"time and reason": {model.Override{Revision: 2, At: 3, Reason: "incident"}, true},
 		"owner":           {model.Override{Owner: model.OwnerKill}, false},
-		"controlled part": {model.Override{Seat: model.TargetDefault}, false},
+		"controlled part": {model.Override{Controls: model.TargetDefault}, false},
 		"result":          {model.Override{Result: &model.KillResult{Variant: "off"}}, false},
 		"effect":          {model.Override{Effect: &model.Effect{Enabled: new(true)}}, false},
 	} {

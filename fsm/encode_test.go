@@ -28,7 +28,7 @@ func TestEncodeCommand_RoundTrip(t *testing.T) {
 	})
 	n := newNode(t)
 	for _, c := range []fsm.Command{
-		fsm.LeaderEstablished{Term: 3, ServerID: "s", ClusterID: "c", Epoch: "e", LawLow: 1, LawHigh: 2},
+		fsm.LeaderEstablished{Term: 3, ServerID: "s", ClusterID: "c", Epoch: "e", OldestVersion: 1, NewestVersion: 2},
 		fsm.RaiseVersion{Version: 2}, fsm.Checksum{Index: 4096, Hash: "ab"}, fsm.CreateTenant{Tenant: "t", Name: "T"},
 		fsm.CreateEnvironment{Tenant: "t", Environment: "e", Name: "E"},
 		fsm.Stage{Scope: dev, Change: "c", Part: 2, Fragment: []byte{1, 2, 3}, Last: true},
@@ -42,7 +42,7 @@ func TestEncodeCommand_RoundTrip(t *testing.T) {
 		fsm.RequestReview{Scope: dev, ID: "c", Reviewers: []string{"bob"}, Comment: "please"},
 		fsm.EditChange{Scope: dev, ID: "c", Commands: []fsm.Command{fsm.Unkill{Scope: dev, Key: "a"}}},
 		fsm.OpenPromotion{Scope: dev, Source: "qa", Type: fsm.PromotionPattern, KeyPatterns: []string{"a*"}, Notes: "n"},
-		fsm.TransitionChange{Scope: dev, ID: "c", Move: fsm.ChangeActionSchedule, Hash: "ab", At: 9, Zone: "UTC", Force: true},
+		fsm.TransitionChange{Scope: dev, ID: "c", Action: fsm.ChangeActionSchedule, Hash: "ab", At: 9, Zone: "UTC", Force: true},
 	} {
 		back, err := fsm.DecodeCommand(n.encode(c))
 		require.NoError(t, err)

@@ -133,7 +133,7 @@ func TestDeleteEnvironment_RemovesAllHashLeaves(t *testing.T) {
 		applyRandomLog(r, n, 30)
 		n.mustApply(fsm.KillRollouts{Scope: dev})
 		for _, x := range n.devEnv().Experiments() {
-			n.apply(n.proposalFromAnn(fsm.TransitionExperiment{Scope: dev, Key: x.Key, Move: model.ExperimentArchive}))
+			n.apply(n.proposalFromAnn(fsm.TransitionExperiment{Scope: dev, Key: x.Key, Action: model.ExperimentArchive}))
 		}
 		out := n.apply(n.proposalFromAnn(fsm.DeleteEnvironment{Tenant: dev.Tenant, Environment: dev.Environment}))
 		if out.Err != nil {

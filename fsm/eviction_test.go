@@ -79,7 +79,7 @@ func TestExperiment_EvictsOldestArchived_Long(t *testing.T) {
 		plan.Key = fmt.Sprint("x", i)
 		n.mustApply(fsm.PutExperiment{Scope: dev, Plan: plan})
 		for _, action := range []model.ExperimentAction{model.ExperimentStart, model.ExperimentKeep, model.ExperimentArchive} {
-			n.mustApply(fsm.TransitionExperiment{Scope: dev, Key: plan.Key, Move: action})
+			n.mustApply(fsm.TransitionExperiment{Scope: dev, Key: plan.Key, Action: action})
 		}
 		return plan.Key
 	}, func(key string) bool {

@@ -24,9 +24,9 @@ func TestRecordOutcomes_BoundsAndSavesTheBreakdown(t *testing.T) {
 	require.ErrorContains(t, n.applyAsSystem(fsm.PutExperiment{Scope: dev, Plan: &plan}), "Prometheus counters have no user attributes")
 	plan.Metric = "errors"
 	n.mustApply(fsm.PutExperiment{Scope: dev, Plan: &plan})
-	n.mustApply(fsm.TransitionExperiment{Scope: dev, Key: plan.Key, Move: model.ExperimentStart})
+	n.mustApply(fsm.TransitionExperiment{Scope: dev, Key: plan.Key, Action: model.ExperimentStart})
 
-	one := []model.OutcomeCount{{People: 1, Covariate: model.CovariateSums{Users: 1, Sum: 0.1}}, {People: 1}}
+	one := []model.OutcomeCount{{Users: 1, Covariate: model.CovariateSums{Users: 1, Sum: 0.1}}, {Users: 1}}
 	record := func(seq uint64, arms []model.OutcomeCount) error {
 		return n.applyAsSystem(fsm.RecordOutcomes{
 			Scope: dev, Experiment: plan.Key, Round: 1,
@@ -46,8 +46,8 @@ func TestRecordOutcomes_BoundsAndSavesTheBreakdown(t *testing.T) {
 	env, _ := restored.State().Environment(dev.Tenant, dev.Environment)
 	x, _ := env.Experiment(plan.Key)
 	m := x.Metrics[0]
-	require.EqualValues(t, 5, m.Final.Arms[0].People, "only the first final block counts")
+	require.EqualValues(t, 5, m.Final.Arms[0].Users, "only the first final block counts")
 	require.Len(t, m.Breakdown, model.MaxBreakdownValues+1)
 	require.True(t, m.Breakdown[model.MaxBreakdownValues].Other)
-	require.EqualValues(t, 10, m.Breakdown[model.MaxBreakdownValues].Arms[1].People)
+	require.EqualValues(t, 10, m.Breakdown[model.MaxBreakdownValues].Arms[1].Users)
 }

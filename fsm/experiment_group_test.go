@@ -35,7 +35,7 @@ func putGroupExperimentWithPercent(i int, share model.Percent) fsm.PutExperiment
 }
 
 func groupExperimentTransition(i int, m model.ExperimentAction) fsm.TransitionExperiment {
-	return fsm.TransitionExperiment{Scope: dev, Key: fmt.Sprint("x-", i), Move: m}
+	return fsm.TransitionExperiment{Scope: dev, Key: fmt.Sprint("x-", i), Action: m}
 }
 
 // experimentsOfUser returns the experiments that a user is in, according to evaluation.
@@ -112,7 +112,7 @@ func TestExperimentGroup_ExperimentsNeverOverlap(t *testing.T) {
 				}
 				n.mustApply(groupExperimentTransition(i, model.ExperimentStart))
 				x, _ := n.devEnv().Experiment(fmt.Sprint("x-", i))
-				require.Equal(rt, share, model.BucketsSize(x.Places))
+				require.Equal(rt, share, model.BucketsSize(x.Ranges))
 				running[i] = share
 			}
 			for u := range 200 {

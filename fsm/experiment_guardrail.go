@@ -37,5 +37,5 @@ func (d experimentDraft) enforceGuardrails(c RecordOutcomes, old, next *model.Ex
 	if !next.PauseOnGuardrail || next.State != model.ExperimentRunning {
 		return nil
 	}
-	return d.transition(TransitionExperiment{Scope: c.Scope, Key: next.Key, Move: model.ExperimentPause, Reason: reason})
+	return d.transition(TransitionExperiment{Scope: c.Scope, Key: next.Key, Action: model.ExperimentPause, Reason: reason})
 }

@@ -49,7 +49,7 @@ func nodeWithDraftColorExperiment(t testing.TB) *node {
 }
 
 func colorExperimentTransition(m model.ExperimentAction) fsm.TransitionExperiment {
-	c := fsm.TransitionExperiment{Scope: dev, Key: "colours", Move: m}
+	c := fsm.TransitionExperiment{Scope: dev, Key: "colours", Action: m}
 	if m == model.ExperimentShip {
 		c.Variant = "blue"
 	}
@@ -174,7 +174,7 @@ func TestExperiment_ControlsItsRuleExclusively(t *testing.T) {
 			`{"key":"button","type":"string","enabled":true,"variants":[{"key":"red","value":"r"},{"key":"blue","value":"b"},{"key":"green","value":"g"}],"default":{"variant":"blue"}}`),
 		"one variant less": putFlagCommand(t,
 			`{"key":"button","type":"string","enabled":true,"variants":[{"key":"red","value":"r"},{"key":"blue","value":"b"}],"default":{"variant":"red"}}`),
-		"another experiment": fsm.TransitionExperiment{Scope: dev, Key: "again", Move: model.ExperimentStart},
+		"another experiment": fsm.TransitionExperiment{Scope: dev, Key: "again", Action: model.ExperimentStart},
 	} {
 		t.Run(name, func(t *testing.T) {
 			again := colorExperimentPlan()
@@ -247,7 +247,7 @@ func TestPutExperiment_Validation(t *testing.T) {
 }
 
 func threeArmsWithUsersAndEvents(people, events int64) []model.OutcomeCount {
-	return []model.OutcomeCount{{People: people, Events: events}, {People: people, Events: events + 1}, {People: people, Events: events}}
+	return []model.OutcomeCount{{Users: people, Events: events}, {Users: people, Events: events + 1}, {Users: people, Events: events}}
 }
 
 func (n *node) recordColorExperimentOutcomes(blocks ...model.OutcomeBlock) fsm.Outcome {
@@ -272,9 +272,9 @@ func TestRecordOutcomes_CountsEachBlockOnce(t *testing.T) {
 	want.mustApply(colorExperimentTransition(model.ExperimentStart))
 	require.NoError(t, want.recordColorExperimentOutcomes(blocks...).Err)
 	sales := want.colorExperiment().Metrics[0]
-	require.EqualValues(t, 150, sales.Arms[0].People)
+	require.EqualValues(t, 150, sales.Arms[0].Users)
 	require.EqualValues(t, 15, sales.Arms[1].Events)
-	require.Equal(t, []int64{150, 150, 150}, want.colorExperiment().Rounds[0].People)
+	require.Equal(t, []int64{150, 150, 150}, want.colorExperiment().Rounds[0].Users)
 	require.EqualValues(t, 5, sales.Evidence[0].Better.Now)
 	require.EqualValues(t, 6, sales.Evidence[0].Better.Most, "what was once proven stays proven")
 
@@ -296,7 +296,7 @@ func TestRecordOutcomes_CountsEachBlockOnce(t *testing.T) {
 		got := n.colorExperiment().Metrics[0]
 		got.At = sales.At
 		require.Equal(rt, sales, got)
-		require.Equal(rt, want.colorExperiment().Rounds[0].People, n.colorExperiment().Rounds[0].People)
+		require.Equal(rt, want.colorExperiment().Rounds[0].Users, n.colorExperiment().Rounds[0].Users)
 	})
 }
 
@@ -321,7 +321,7 @@ func TestRecordOutcomes_RejectsInvalidBlocks(t *testing.T) {
 	n.mustApply(colorExperimentTransition(model.ExperimentKeep))
 	require.NoError(t,
 		n.recordColorExperimentOutcomes(model.OutcomeBlock{Metric: "sales", Seq: 2, Arms: threeArmsWithUsersAndEvents(9, 1)}).Err)
-	require.EqualValues(t, 9, n.colorExperiment().Metrics[0].Arms[0].People, "who is counted late is not")
+	require.EqualValues(t, 9, n.colorExperiment().Metrics[0].Arms[0].Users, "who is counted late is not")
 }
 
 // In a protected environment, shipping needs an approval, and pausing works directly.
@@ -354,7 +354,7 @@ func TestExperiment_SurvivesSnapshot(t *testing.T) {
 	n := nodeWithDraftColorExperiment(t)
 	n.mustApply(colorExperimentTransition(model.ExperimentStart))
 	require.NoError(t, n.recordColorExperimentOutcomes(model.OutcomeBlock{
-		Metric: "errors", Seq: 1, Arms: []model.OutcomeCount{{People: 3, Sum: .1, Squares: 1e300}, {}, {}},
+		Metric: "errors", Seq: 1, Arms: []model.OutcomeCount{{Users: 3, Sum: .1, Squares: 1e300}, {}, {}},
 	}).Err)
 	restored := fsm.NewStore()
 	require.NoError(t, restored.Load(bytes.NewReader(n.saveSnapshot())))
@@ -390,12 +390,12 @@ func addSampleCounters(n *node) {
 	n.mustApply(fsm.PutMetric{Scope: dev, Metric: m})
 	n.mustApply(fsm.PutExperiment{Scope: dev, Plan: &model.ExperimentPlan{Key: "scraped", Flag: "scraped", Metric: "scraped",
 		Arms: []model.ExperimentArm{{Variant: "off", Weight: 50_000}, {Variant: "on", Weight: 50_000}}}})
-	n.mustApply(fsm.TransitionExperiment{Scope: dev, Key: "scraped", Move: model.ExperimentStart})
+	n.mustApply(fsm.TransitionExperiment{Scope: dev, Key: "scraped", Action: model.ExperimentStart})
 	c := fsm.RecordOutcomes{
 		Scope: dev, Experiment: "scraped", Round: 1, History: true,
 		Problems: []fsm.MetricProblem{{Metric: "scraped", Problem: "no series"}},
 		Blocks: []model.OutcomeBlock{
-			{Metric: "scraped", Seq: 1, Until: n.now, Arms: []model.OutcomeCount{{People: 5, Events: 5}, {}}, Excess: 1},
+			{Metric: "scraped", Seq: 1, Until: n.now, Arms: []model.OutcomeCount{{Users: 5, Events: 5}, {}}, Excess: 1},
 		},
 	}
 	require.NoError(n.t, n.apply(&fsm.Proposal{Actor: model.Actor{Kind: model.ActorSystem}, Command: n.encode(c)}).Err)

@@ -25,10 +25,10 @@ func TestExperiment_OnlyDraftCanBeReplacedOrDeleted(t *testing.T) {
 	require.Equal(t, model.DigestOf(model.MustEncode(draft)).Hex(), n.store.State().Audit(seq-1, 1)[0].Before)
 
 	n.mustApply(colorExperimentTransition(model.ExperimentStart))
-	require.Empty(t, n.colorExperiment().Places, "it is in no group")
+	require.Empty(t, n.colorExperiment().Ranges, "it is in no group")
 	require.ErrorContains(t, n.requireRejected(model.KindState, fsm.DeleteExperiment{Scope: dev, Key: "colours"}), "only a draft")
 	require.ErrorContains(t, n.requireRejected(model.KindState, fsm.PutExperiment{Scope: dev, Plan: plan}), "only a draft can be changed")
-	n.requireInvalidField(fsm.TransitionExperiment{Scope: dev, Key: "colours", Move: model.ExperimentShip, Variant: "pink"},
+	n.requireInvalidField(fsm.TransitionExperiment{Scope: dev, Key: "colours", Action: model.ExperimentShip, Variant: "pink"},
 		"/variant", "red, blue, green")
 }
 
@@ -75,7 +75,7 @@ func TestKillRollouts_PausesExperimentsInOrderOfTheirFlags(t *testing.T) {
 		put := putGroupExperimentWithPercent(i+1, 50_000)
 		put.Plan.Key = key
 		n.mustApply(put)
-		n.mustApply(fsm.TransitionExperiment{Scope: dev, Key: key, Move: model.ExperimentStart})
+		n.mustApply(fsm.TransitionExperiment{Scope: dev, Key: key, Action: model.ExperimentStart})
 	}
 	seq, _ := n.store.State().AuditHead()
 	n.mustApply(fsm.KillRollouts{Scope: dev})
@@ -111,7 +111,7 @@ func TestRecordOutcomes_RejectsImpossibleReportsOfExperiment(t *testing.T) {
 	n.mustApply(colorExperimentTransition(model.ExperimentStart))
 	block := func(seq uint64, treatments int) model.OutcomeBlock {
 		return model.OutcomeBlock{
-			Metric: "sales", Seq: seq, Arms: []model.OutcomeCount{{People: 1, Sum: math.MaxFloat64}, {}, {}},
+			Metric: "sales", Seq: seq, Arms: []model.OutcomeCount{{Users: 1, Sum: math.MaxFloat64}, {}, {}},
 			Evidence: make([]model.OutcomeEvidence, treatments),
 		}
 	}

@@ -67,7 +67,7 @@ func TestRepeatedFailures_KnowsRollbacks(t *testing.T) {
 				n.mustApply(command)
 			}
 			if name == "a retry" {
-				c.write = fsm.TransitionRollout{Scope: dev, ID: rollout, Move: model.RolloutActionRetry}
+				c.write = fsm.TransitionRollout{Scope: dev, ID: rollout, Action: model.RolloutActionRetry}
 			}
 			failures := n.repeatedFailures(c.write)
 			require.Equal(t, c.want, len(failures) == 1)

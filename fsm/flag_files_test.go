@@ -33,7 +33,7 @@ func (n *node) applyFilesAndReportDrift(files fsm.Content, force bool) (said str
 	n.mustApply(fsm.Batch{Scope: dev, Since: n.devEnv().Revision(), Files: true, Commands: commands})
 	for _, o := range outOfBand {
 		if o.Kept {
-			said += " kept " + o.Seat
+			said += " kept " + o.Controls
 		} else {
 			said += " overwrites " + o.Verb
 		}
@@ -45,12 +45,12 @@ func TestMerge_KeepsAutomaticWrites(t *testing.T) {
 	complete := func(rolloutTarget, variant string) func(*node) {
 		return func(n *node) {
 			p := planForFlagF(t, `[{"setWeight":50},{"hold":{}}]`)
-			p.Seat, p.Target.Variant = rolloutTarget, variant
+			p.Controls, p.Target.Variant = rolloutTarget, variant
 			n.transitionRollout(n.startRollout(p), model.RolloutActionPromoteFull)
 		}
 	}
 	disable := func(n *node) {
-		id := n.createSchedule(model.Schedule{Flag: "f", Action: model.ActionDisable, Start: instantAfterMinutes(10), Land: true})
+		id := n.createSchedule(model.Schedule{Flag: "f", Action: model.ActionDisable, Start: instantAfterMinutes(10), Permanent: true})
 		n.advanceScheduleAtMinute(10, "f", id)
 	}
 	edit := func(said string) func(*node) {
@@ -211,7 +211,7 @@ func nodeWithFFromFiles(t *testing.T) (*node, fsm.Content) {
 
 func (n *node) completeRolloutOfF(rolloutTarget, variant string) {
 	p := planForFlagF(n.t, `[{"setWeight":50},{"hold":{}}]`)
-	p.Seat, p.Target.Variant = rolloutTarget, variant
+	p.Controls, p.Target.Variant = rolloutTarget, variant
 	n.transitionRollout(n.startRollout(p), model.RolloutActionPromoteFull)
 }
 
@@ -230,7 +230,7 @@ func TestMerge_KeepsOnlyWritesThatFilesCanServe(t *testing.T) {
 		}, dropV2, ""},
 		"switch needs no variant": {func(n *node) {
 			n.completeRolloutOfF("", "v2")
-			id := n.createSchedule(model.Schedule{Flag: "f", Action: model.ActionDisable, Start: instantAfterMinutes(10), Land: true})
+			id := n.createSchedule(model.Schedule{Flag: "f", Action: model.ActionDisable, Start: instantAfterMinutes(10), Permanent: true})
 			n.advanceScheduleAtMinute(10, "f", id)
 		}, dropV2, "kept enabled"},
 	} {
@@ -284,7 +284,7 @@ func TestMarkKept_NeedsItsStateVersion(t *testing.T) {
 	for version, want := range map[int]string{stateversion.Undo - 1: "", stateversion.Undo: "default"} {
 		n := nodeOfVersion(t, version)
 		n.applyFilesAndReportDrift(fileOfFWithDefaultAndRule(t, "v1 v1"), false)
-		run := model.Schedule{Flag: "f", Action: model.ActionValue, Variant: "v3", Start: instantAfterMinutes(10), Land: true}
+		run := model.Schedule{Flag: "f", Action: model.ActionValue, Variant: "v3", Start: instantAfterMinutes(10), Permanent: true}
 		n.advanceScheduleAtMinute(10, "f", n.createSchedule(run))
 		merged, outOfBand := n.devEnv().Merge(fileOfFWithDefaultAndRule(t, "v1 v2"), false)
 		commands := n.store.State().MarkKept(fsm.Diff(dev, n.devEnv(), merged, false), merged, outOfBand)

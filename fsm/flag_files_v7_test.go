@@ -17,9 +17,9 @@ type OutOfBandWrite struct {
 	Flag    string
 	Segment string // set instead of Flag; a segment is never Kept
 	Version
-	Seat  string // if Kept: the default, rule or on/off switch that was written
-	Serve string // if Kept: what it serves
-	Kept  bool   // the write was automatic and the files did not change that part, so it is preserved; otherwise the files overwrite it
+	Controls string // if Kept: the default, rule or on/off switch that was written
+	Serve    string // if Kept: what it serves
+	Kept     bool   // the write was automatic and the files did not change that part, so it is preserved; otherwise the files overwrite it
 }
 
 // Merge returns the files merged with what rollouts, experiments and schedules wrote since the last apply. Where the files changed the same
@@ -35,7 +35,7 @@ func (d *definitions) Merge(files Content, force bool) (Content, []OutOfBandWrit
 		o := ifElse(kind == model.ObjectFlag, OutOfBandWrite{Flag: key}, OutOfBandWrite{Segment: key})
 		for _, w := range it.Kept {
 			out = append(out,
-				OutOfBandWrite{Flag: key, Version: versionOfWrite(history, w), Seat: w.RolloutTarget, Serve: w.Serve, Kept: true})
+				OutOfBandWrite{Flag: key, Version: versionOfWrite(history, w), Controls: w.RolloutTarget, Serve: w.Serve, Kept: true})
 		}
 		// The only automatic write that no apply keeps is the end of a target in state version 7.
 		newest := slices.IndexFunc(it.Overwritten, func(w drift.Write) bool { return !w.IsAutomatic || w.EndsTarget })
@@ -81,7 +81,7 @@ func (s *State) MarkKept(commands []Command, merged Content, outOfBand []OutOfBa
 	kept := map[string]string{}
 	for _, o := range outOfBand {
 		if o.Kept {
-			kept[o.Flag] = strings.TrimSpace(kept[o.Flag] + " " + o.Seat)
+			kept[o.Flag] = strings.TrimSpace(kept[o.Flag] + " " + o.Controls)
 		}
 	}
 	if len(kept) == 0 {

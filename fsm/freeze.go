@@ -336,7 +336,7 @@ func (ft freezeTable) removeFreeze(e *Environment, f *model.Frozen, end int64, p
 		r.HoldEnd += shift
 		ft.rolloutTable().recordEvent(e, &r, model.Event{
 			Kind:     model.EventCatchUp,
-			Move:     model.RolloutActionUnfreeze,
+			Action:   model.RolloutActionUnfreeze,
 			Revision: ft.index,
 			At:       ft.now,
 			Actor:    p.Actor,

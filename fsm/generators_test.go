@@ -55,11 +55,11 @@ func generateRolloutCommand(t *rapid.T, n *node) fsm.Command {
 	case 3:
 		if all := n.devEnv().Rollouts(); len(all) > 0 {
 			if rapid.IntRange(0, 7).Draw(t, "partial") == 0 {
-				return fsm.TransitionRollout{Scope: dev, ID: rapid.SampledFrom(all).Draw(t, "which").ID, Move: model.RolloutActionAbort,
+				return fsm.TransitionRollout{Scope: dev, ID: rapid.SampledFrom(all).Draw(t, "which").ID, Action: model.RolloutActionAbort,
 					To: new(model.Percent(rapid.IntRange(0, 100_000).Draw(t, "to")))}
 			}
 			return fsm.TransitionRollout{
-				Scope: dev, ID: rapid.SampledFrom(all).Draw(t, "which").ID, Reason: "r", Move: rapid.SampledFrom([]model.RolloutAction{
+				Scope: dev, ID: rapid.SampledFrom(all).Draw(t, "which").ID, Reason: "r", Action: rapid.SampledFrom([]model.RolloutAction{
 					model.RolloutActionPause, model.RolloutActionResume, model.RolloutActionPromote, model.RolloutActionPromoteFull,
 					model.RolloutActionSkip, model.RolloutActionAbort, model.RolloutActionRetry}).Draw(t, "move"),
 			}
@@ -86,10 +86,10 @@ func generateExperimentCommand(t *rapid.T) fsm.Command {
 	}
 	c := fsm.TransitionExperiment{
 		Scope: dev, Key: key,
-		Move: rapid.SampledFrom([]model.ExperimentAction{model.ExperimentStart, model.ExperimentStart, model.ExperimentPause,
+		Action: rapid.SampledFrom([]model.ExperimentAction{model.ExperimentStart, model.ExperimentStart, model.ExperimentPause,
 			model.ExperimentResume, model.ExperimentShip, model.ExperimentKeep, model.ExperimentArchive}).Draw(t, "move"),
 	}
-	if c.Move == model.ExperimentShip {
+	if c.Action == model.ExperimentShip {
 		c.Variant = "off"
 	}
 	return c

@@ -440,7 +440,7 @@ func TestGuard_StartsWhenChangeIsApplied(t *testing.T) {
 			Commands: []fsm.Command{fsm.PutFlag{Scope: production, Flag: decodeFlag(t, flagServingOn("a", ""))}},
 		})
 		n.mustApplyAsUser("bob", changeTransition(production, id, fsm.ChangeActionApprove))
-		n.mustApplyAsUser("ann", fsm.TransitionChange{Scope: production, ID: id, Move: fsm.ChangeActionSchedule, At: n.now + 1000})
+		n.mustApplyAsUser("ann", fsm.TransitionChange{Scope: production, ID: id, Action: fsm.ChangeActionSchedule, At: n.now + 1000})
 		n.now += 1000
 		require.NoError(t, n.runDueChange(production, id).Err)
 		revert(t, n, id)

@@ -123,5 +123,5 @@ func supersedes(later, earlier Command) bool {
 
 func shipsWinner(c Command) bool {
 	move, ok := c.(TransitionExperiment)
-	return ok && move.Move == model.ExperimentShip
+	return ok && move.Action == model.ExperimentShip
 }

@@ -27,9 +27,9 @@ func (e *Environment) isEnd(command Command) bool {
 	case EditMembers:
 		return len(c.Add) == 0
 	case TransitionRollout:
-		return c.Move == model.RolloutActionAbort || c.Move == model.RolloutActionDismiss
+		return c.Action == model.RolloutActionAbort || c.Action == model.RolloutActionDismiss
 	case TransitionExperiment:
-		return c.Move == model.ExperimentShip || c.Move == model.ExperimentKeep
+		return c.Action == model.ExperimentShip || c.Action == model.ExperimentKeep
 	}
 	return e.OnlyReducesExposure([]Command{command})
 }

@@ -141,7 +141,7 @@ func (put PutSchedule) diff(env *Environment, d *CommandDiff) {
 		return
 	}
 	for _, x := range env.Overrides(s.Flag) {
-		if x.Schedule != nil && x.Seat == s.RolloutTarget() {
+		if x.Schedule != nil && x.Controls == s.RolloutTarget() {
 			d.Action = actionUpdate
 		}
 	}
@@ -171,7 +171,7 @@ func scheduleText(s *model.Schedule) string {
 			what += " " + part.word + " " + part.text
 		}
 	}
-	if s.Land {
+	if s.Permanent {
 		what += ", permanently"
 	}
 	return what
@@ -211,9 +211,9 @@ func (start StartRollout) diff(_ *Environment, d *CommandDiff) {
 }
 
 func (transition TransitionRollout) diff(_ *Environment, d *CommandDiff) {
-	d.Lines = []string{withReason(string(transition.Move), transition.Reason)}
+	d.Lines = []string{withReason(string(transition.Action), transition.Reason)}
 }
 
 func (transition TransitionExperiment) diff(_ *Environment, d *CommandDiff) {
-	d.Lines = []string{withReason(strings.TrimSpace(string(transition.Move)+" "+transition.Variant), transition.Reason)}
+	d.Lines = []string{withReason(strings.TrimSpace(string(transition.Action)+" "+transition.Variant), transition.Reason)}
 }

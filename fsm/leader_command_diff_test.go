@@ -52,9 +52,9 @@ func TestDiffCommand_DescribesCommandInWords(t *testing.T) {
 		},
 		"deleted route": {fsm.DeleteRoute{Key: "shop"}, "delete route shop", nil},
 		"removed proxy": {fsm.DeleteRoute{Key: "shop", Output: "edge"}, "update route shop", []string{"removes the proxy edge"}},
-		"action":        {fsm.TransitionRollout{ID: "r", Move: model.RolloutActionSkip}, "update rollout r", []string{"skip"}},
+		"action":        {fsm.TransitionRollout{ID: "r", Action: model.RolloutActionSkip}, "update rollout r", []string{"skip"}},
 		"action with a reason": {
-			fsm.TransitionRollout{ID: "r", Move: model.RolloutActionSkip, Reason: "late"}, "update rollout r", []string{"skip: late"},
+			fsm.TransitionRollout{ID: "r", Action: model.RolloutActionSkip, Reason: "late"}, "update rollout r", []string{"skip: late"},
 		},
 		"revert to a revision": {fsm.Revert{Scope: dev, To: 7}, "update environment dev", []string{"revert to revision 7"}},
 		"revert to a time": {

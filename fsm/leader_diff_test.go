@@ -40,7 +40,7 @@ func (n *node) endRolloutsAndExperiments() {
 	}
 	for _, experiment := range n.devEnv().Experiments() {
 		if experiment.State.Live() {
-			n.mustApply(fsm.TransitionExperiment{Scope: dev, Key: experiment.Key, Move: model.ExperimentKeep})
+			n.mustApply(fsm.TransitionExperiment{Scope: dev, Key: experiment.Key, Action: model.ExperimentKeep})
 		}
 	}
 }

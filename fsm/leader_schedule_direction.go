@@ -50,15 +50,15 @@ func judgeSchedule(served *evaluator.Flag, x model.Override, follows *evaluator.
 	if err != nil {
 		return err.Error(), false
 	}
-	after, targets := direction.AfterRun(served, x.Schedule), []string{x.Seat}
+	after, targets := direction.AfterRun(served, x.Schedule), []string{x.Controls}
 	hadEffect := len(plan) > 0
-	if x.Seat == model.TargetEnabled {
+	if x.Controls == model.TargetEnabled {
 		targets = direction.Targets(served)
 	} else if follows != nil {
-		plan.Add(model.WithServe(served, x.Seat, *follows), after, x.Seat)
+		plan.Add(model.WithServe(served, x.Controls, *follows), after, x.Controls)
 	}
-	if x.Seat != model.TargetEnabled && direction.IsOvertaken(plan[x.Flag][x.Seat], served, after, x.Seat) {
-		return "it " + direction.Reversal(served, after, x.Seat), false
+	if x.Controls != model.TargetEnabled && direction.IsOvertaken(plan[x.Flag][x.Controls], served, after, x.Controls) {
+		return "it " + direction.Reversal(served, after, x.Controls), false
 	}
 	movesUsers := func(target string) bool { return len(direction.Moves(served, after, target)) > 0 }
 	return "", hadEffect && !slices.ContainsFunc(targets, movesUsers)
@@ -79,17 +79,17 @@ func (e *Environment) forecastSchedule(x model.Override) (skipped string, hasLos
 	overrides := e.Overrides(x.Flag)
 	steps := slices.DeleteFunc(slices.Clone(overrides), func(other model.Override) bool {
 		return !direction.IsStep(other.Schedule) || other.Owner == x.Owner || other.Progress.Reached > 0 || other.Progress.State != "" ||
-			other.Schedule.Start > x.Schedule.Start || other.Schedule.Start == x.Schedule.Start && other.Seat == model.TargetEnabled
+			other.Schedule.Start > x.Schedule.Start || other.Schedule.Start == x.Schedule.Start && other.Controls == model.TargetEnabled
 	})
 	slices.SortStableFunc(steps, func(a, b model.Override) int { return cmp.Compare(a.Schedule.Start, b.Schedule.Start) })
 	served, follows := direction.Lasting(e.storedFlag(x.Flag), overrides), map[string]*evaluator.Serve{}
 	for _, step := range append(steps, x) {
 		skipped, hasLostEffect = "", false
 		if awaitsVerdict(step) {
-			skipped, hasLostEffect = judgeSchedule(served, step, cmp.Or(follows[step.Seat], step.Progress.Follows))
+			skipped, hasLostEffect = judgeSchedule(served, step, cmp.Or(follows[step.Controls], step.Progress.Follows))
 		}
 		after := direction.AfterRun(served, step.Schedule)
-		served, follows[step.Seat] = ifElse(skipped == "", after, served), model.ServeAt(after, step.Seat)
+		served, follows[step.Controls] = ifElse(skipped == "", after, served), model.ServeAt(after, step.Controls)
 	}
 	return ifElse(skipped != "", skipped+", so it will be skipped", ""), hasLostEffect
 }

@@ -82,7 +82,7 @@ func (s *State) enqueueForTarget(n *Notification) {
 
 // markPartial records that the targets of a partial EnqueueNotifications have their notifications for the write at the cursor.
 func (s *State) markPartial(c EnqueueNotifications) {
-	for _, n := range c.Notices {
+	for _, n := range c.Notifications {
 		for _, to := range n.To {
 			if _, ok := s.TargetOfQueue(to); ok {
 				next := *s.outbox.receiverOrNew(to)
@@ -96,7 +96,7 @@ func (s *State) markPartial(c EnqueueNotifications) {
 // repeatsPartial reports whether a partial EnqueueNotifications names a target that already has its notifications for the write at the
 // cursor.
 func (s *State) repeatsPartial(c EnqueueNotifications) bool {
-	return slices.ContainsFunc(c.Notices, func(n AddressedNotification) bool {
+	return slices.ContainsFunc(c.Notifications, func(n AddressedNotification) bool {
 		return slices.ContainsFunc(n.To, func(to string) bool { return s.outbox.receiverOrNew(to).Told == c.Next })
 	})
 }

@@ -28,8 +28,8 @@ func (n *node) notificationTarget(key string) *fsm.NotificationTarget {
 func (n *node) enqueueKillNotification(partial bool, to ...string) error {
 	cursor := n.store.State().NextToNotify()
 	return n.enqueueNotifications(fsm.EnqueueNotifications{From: cursor, Next: cursor, Partial: partial,
-		Notices: []fsm.AddressedNotification{
-			{To: to, Notice: fsm.Notification{Kind: "flag.killed", Tenant: dev.Tenant, Subject: "flag/search"}},
+		Notifications: []fsm.AddressedNotification{
+			{To: to, Notification: fsm.Notification{Kind: "flag.killed", Tenant: dev.Tenant, Subject: "flag/search"}},
 		}}).Err
 }
 

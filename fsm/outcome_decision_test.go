@@ -14,7 +14,7 @@ import (
 func blockWithSeqUntilAndVerdicts(seq uint64, until int64, verdicts ...model.OutcomeVerdict) []model.OutcomeBlock {
 	return []model.OutcomeBlock{
 		{
-			Metric: "errors", Seq: seq, Until: until, Arms: []model.OutcomeCount{{People: 90, Events: 1}, {People: 10, Events: 9}},
+			Metric: "errors", Seq: seq, Until: until, Arms: []model.OutcomeCount{{Users: 90, Events: 1}, {Users: 10, Events: 9}},
 			Verdicts: verdicts,
 		},
 	}

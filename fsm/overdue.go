@@ -25,7 +25,7 @@ func (d *draft) stopOvertakenByChange(due int64) {
 		flags = append(flags, t)
 		disables := t.switched && t.after != nil && !t.flagDefinition().Enabled
 		d.schedules().skipOverdueRuns(t, model.Instant(due), func(s *model.Schedule) bool {
-			return s.Land && s.Action != model.ActionDisable && !flagrule.EndsTarget(s) || disables && s.Action == model.ActionEnable
+			return s.Permanent && s.Action != model.ActionDisable && !flagrule.EndsTarget(s) || disables && s.Action == model.ActionEnable
 		})
 	}
 	d.stopOverdueChanges(due, flags...)
@@ -39,7 +39,7 @@ func (d scheduleDraft) stopOvertakenByRun(t *itemEdit, s *model.Schedule, due st
 	d.skipOverdueRuns(t, due, func(other *model.Schedule) bool {
 		return other.Owner() != s.Owner() && other.RolloutTarget() == s.RolloutTarget()
 	})
-	if at, err := time.Parse(model.InstantLayout, due); err == nil && (s.Land || s.Action == model.ActionDisable) {
+	if at, err := time.Parse(model.InstantLayout, due); err == nil && (s.Permanent || s.Action == model.ActionDisable) {
 		d.stopOverdueChanges(at.UnixMilli(), t)
 	}
 }

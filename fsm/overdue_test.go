@@ -68,7 +68,7 @@ func TestScheduleRun_StopsOverdueRequestIfItEditsOrDisablesTheFlag(t *testing.T)
 		stopped bool
 	}{
 		"disable":         {model.Schedule{Action: model.ActionDisable}, true},
-		"permanent value": {model.Schedule{Action: model.ActionValue, Variant: "off", Land: true}, true},
+		"permanent value": {model.Schedule{Action: model.ActionValue, Variant: "off", Permanent: true}, true},
 		"temporary value": {model.Schedule{Action: model.ActionValue, Variant: "off"}, false},
 	} {
 		t.Run(name, func(t *testing.T) {

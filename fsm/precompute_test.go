@@ -138,7 +138,7 @@ func TestPrecompute_LeavesLittleWorkForApply(t *testing.T) {
 		Scope: dev, Title: "staff", Commands: []fsm.Command{putStaffExcludingEveCommand(longKeysInRange(1, 9001))},
 	})
 	change, _ := n.devEnv().Opened(opened.Revision)
-	write("applied change request", fsm.TransitionChange{Scope: dev, ID: change.ID, Move: fsm.ChangeActionApply})
+	write("applied change request", fsm.TransitionChange{Scope: dev, ID: change.ID, Action: fsm.ChangeActionApply})
 	require.Equal(t, longKeysInRange(1, 9001), staffMembers(n))
 }
 

@@ -28,8 +28,8 @@ func (d *draft) runContent(c *Change) error {
 
 // restorePromotedItems restores the images of a promotion, or of the request that rolls it back.
 func (d *draft) restorePromotedItems(c *Change) error {
-	command := TransitionChange{Scope: model.Scope{Tenant: d.env.tenant, Environment: d.env.key}, ID: c.ID, Move: ChangeActionRollback}
-	ct := &changeTransition{draft: d, command: command, change: c, action: command.Move}
+	command := TransitionChange{Scope: model.Scope{Tenant: d.env.tenant, Environment: d.env.key}, ID: c.ID, Action: ChangeActionRollback}
+	ct := &changeTransition{draft: d, command: command, change: c, action: command.Action}
 	for i := range c.detail.images {
 		if err := ct.restoreImage(&c.detail.images[i]); err != nil {
 			return err

@@ -69,7 +69,7 @@ func promotionCommand(from, to model.Scope, kind fsm.PromotionType, keys ...stri
 }
 
 func changeTransition(scope model.Scope, id string, move fsm.ChangeAction) fsm.TransitionChange {
-	return fsm.TransitionChange{Scope: scope, ID: id, Move: move, Comment: "because"}
+	return fsm.TransitionChange{Scope: scope, ID: id, Action: move, Comment: "because"}
 }
 
 // openApproveAndApplyPromotion promotes as ann, approved by bob, and executes.

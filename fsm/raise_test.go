@@ -142,7 +142,7 @@ func (r *release) plan(kind string, percent, minutes int) (run func()) {
 		}
 	}
 	s := model.Schedule{Flag: "f", Rule: r.rule, Action: model.ActionPercentage, Variant: "on", Weight: percent * 1000,
-		Start: model.Instant(at), Land: kind == "permanent"}
+		Start: model.Instant(at), Permanent: kind == "permanent"}
 	advance := fsm.AdvanceSchedule{Scope: dev, Flag: "f"}
 	switch kind {
 	case "window":
@@ -160,7 +160,7 @@ func (r *release) plan(kind string, percent, minutes int) (run func()) {
 // start starts or supersedes a rollout, and returns its ID.
 func (r *release) start(steps string) string {
 	plan := planForFlagF(r.t, steps)
-	plan.Seat = r.target()
+	plan.Controls = r.target()
 	return model.RolloutID(plan.Name, r.mustApply(fsm.StartRollout{Scope: dev, Plan: plan, Supersede: true}).Revision)
 }
 

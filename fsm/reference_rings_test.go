@@ -40,7 +40,7 @@ func TestRings_RejectCycles(t *testing.T) {
 
 		n.mustApply(fsm.KillRollouts{Scope: dev})
 		n.mustApply(segmentDependingOn(t, "f"))
-		requireCycle(fsm.TransitionRollout{Scope: dev, ID: id, Move: model.RolloutActionRetry})
+		requireCycle(fsm.TransitionRollout{Scope: dev, ID: id, Action: model.RolloutActionRetry})
 	}
 }
 

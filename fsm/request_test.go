@@ -307,7 +307,7 @@ func TestExpectedRevision_OfChangeRequestIsThatOfItsLastAction(t *testing.T) {
 	n := nodeOfVersion(t, fsm.StateVersion)
 	id := n.openChangeAsUser("ann", dev, changeRequestCommand(fsm.SetEnabled{Key: "a"}))
 	opened := n.index()
-	commented := n.mustApply(fsm.TransitionChange{Scope: dev, ID: id, Move: fsm.ChangeActionComment, Comment: "ready"}).Revision
+	commented := n.mustApply(fsm.TransitionChange{Scope: dev, ID: id, Action: fsm.ChangeActionComment, Comment: "ready"}).Revision
 	cancel := changeTransition(dev, id, fsm.ChangeActionCancel)
 	n.requireProposalRejected(model.KindConflict, n.proposalExpectingRevision(opened, cancel))
 	require.NoError(t, n.apply(n.proposalExpectingRevision(commented, cancel)).Err)

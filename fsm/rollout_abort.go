@@ -24,7 +24,7 @@ func (transition TransitionRollout) editsEnvironment(model.Governance) bool {
 func (transition TransitionRollout) checkTo() evaluator.Problems {
 	switch {
 	case transition.To == nil:
-	case transition.Move != model.RolloutActionAbort:
+	case transition.Action != model.RolloutActionAbort:
 		return problem("/to", "rollout.to", "only an abort takes a percentage; omit it")
 	case *transition.To < 0 || *transition.To >= model.All:
 		return problem("/to", "rollout.to", "expected a percentage below 100; to serve all users, promote the rollout instead")
@@ -36,7 +36,7 @@ func (transition TransitionRollout) checkTo() evaluator.Problems {
 func (d rolloutDraft) abortPartially(c TransitionRollout, old *model.Rollout) error {
 	t := d.editOf(model.ObjectFlag, old.Flag)
 	if old.Phase == model.PhaseAborted && old.Kept != nil && t.after != nil &&
-		flagrule.WeightsOf(evaluator.Serve{Split: splitAt(t.flagDefinition(), old.Seat)})[old.Candidate] == int(*c.To) {
+		flagrule.WeightsOf(evaluator.Serve{Split: splitAt(t.flagDefinition(), old.Controls)})[old.Candidate] == int(*c.To) {
 		return nil
 	}
 	if reason := partialAbortObstacle(old, *c.To); reason != (messageText{}) {
@@ -49,7 +49,7 @@ func (d rolloutDraft) abortPartially(c TransitionRollout, old *model.Rollout) er
 	if old.Split != nil {
 		split.Missing = old.Split.Missing
 	}
-	m, err := d.transition(c, model.ActionRequest{Move: c.Move, Reason: c.Reason}, old)
+	m, err := d.transition(c, model.ActionRequest{Action: c.Action, Reason: c.Reason}, old)
 	if err != nil {
 		return err
 	}
@@ -58,7 +58,7 @@ func (d rolloutDraft) abortPartially(c TransitionRollout, old *model.Rollout) er
 		m.Rollout.KeptSalt = split.Salt
 	}
 	d.commit(m)
-	t.complete(c, model.WithServe(t.flagDefinition(), old.Seat, evaluator.Serve{Split: &split}))
+	t.complete(c, model.WithServe(t.flagDefinition(), old.Controls, evaluator.Serve{Split: &split}))
 	return nil
 }
 

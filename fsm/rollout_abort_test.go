@@ -15,7 +15,7 @@ import (
 )
 
 func abortTo(id string, percent int) fsm.TransitionRollout {
-	return fsm.TransitionRollout{Scope: dev, ID: id, Move: model.RolloutActionAbort, To: new(model.Percent(percent * 1000))}
+	return fsm.TransitionRollout{Scope: dev, ID: id, Action: model.RolloutActionAbort, To: new(model.Percent(percent * 1000))}
 }
 
 func TestPartialAbort_KeepsUsersAndIsContinued(t *testing.T) {

@@ -17,7 +17,7 @@ func checkConfigPlan(f *evaluator.Flag, p *model.Plan) evaluator.Problems {
 		return problem("/target/variant", "rollout.config", "a config has no variants; give its new value with --value, or as target.value")
 	case f.Archived:
 		return problem("/flag", "rollout.archived", "the config is archived; unarchive it first")
-	case p.Seat != "" && p.Seat != model.TargetDefault:
+	case p.Controls != "" && p.Controls != model.TargetDefault:
 		return problem("/seat", "rollout.seat", "a config has no rules; remove controls")
 	}
 	changed := *f

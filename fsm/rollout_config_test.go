@@ -105,7 +105,7 @@ func TestConfigRollout_RejectsAPlanThatDoesNotFit(t *testing.T) {
 		"/target/value flag.value.type":  func(p *model.Plan) { p.Target = valueTarget(t, `"45"`) },
 		"/target/value rollout.value":    func(p *model.Plan) { p.Flag = "f" },
 		"/target/variant rollout.config": func(p *model.Plan) { p.Target = model.PlanTarget{Variant: model.ConfigCandidate} },
-		"/seat rollout.seat":             func(p *model.Plan) { p.Seat = "rule:beta" },
+		"/seat rollout.seat":             func(p *model.Plan) { p.Controls = "rule:beta" },
 	} {
 		p := planForConfigCWithValue(t, "45")
 		change(p)
@@ -169,7 +169,7 @@ func TestConfigRollout_RollbackWindowComparesValues(t *testing.T) {
 	n.putFlags(configCWithTypeAndValue("number", "1", ""))
 	start := func(value string) string {
 		p := planForConfigCWithValue(t, value)
-		p.RollbackWindow = &model.RollbackWindow{Landings: 5}
+		p.RollbackWindow = &model.RollbackWindow{Completions: 5}
 		return n.startRollout(p)
 	}
 	for _, value := range []string{"2", "3", "4"} {

@@ -23,7 +23,7 @@ func (n *node) evaluateGates(id string, observed ...model.GateObservation) model
 }
 
 func (n *node) approveRolloutAs(actor model.Actor, id string) error {
-	return n.apply(n.proposalFrom(actor, fsm.TransitionRollout{Scope: dev, ID: id, Move: model.RolloutActionApprove})).Err
+	return n.apply(n.proposalFrom(actor, fsm.TransitionRollout{Scope: dev, ID: id, Action: model.RolloutActionApprove})).Err
 }
 
 func TestGate_NeedsTwoOfThreeApprovals(t *testing.T) {

@@ -19,7 +19,7 @@ func TestKillRollouts_KeepsUsersOffWhomRolloutOrExperimentTurnedOff(t *testing.T
 			n.mustApply(putRateMetricCommand("sales"))
 			n.mustApply(fsm.PutExperiment{Scope: dev, Plan: &model.ExperimentPlan{Key: "holdout", Flag: "b", Metric: "sales",
 				Arms: []model.ExperimentArm{{Variant: "on", Weight: 50_000}, {Variant: "off", Weight: 50_000}}}})
-			n.mustApply(fsm.TransitionExperiment{Scope: dev, Key: "holdout", Move: model.ExperimentStart})
+			n.mustApply(fsm.TransitionExperiment{Scope: dev, Key: "holdout", Action: model.ExperimentStart})
 
 			n.mustApply(fsm.KillRollouts{Scope: dev})
 			require.InDelta(t, percentOn, n.percentServedOn("a"), 1.5)
@@ -30,7 +30,7 @@ func TestKillRollouts_KeepsUsersOffWhomRolloutOrExperimentTurnedOff(t *testing.T
 
 			if version != 6 {
 				n.transitionRollout(id, model.RolloutActionAbort)
-				n.mustApply(fsm.TransitionExperiment{Scope: dev, Key: "holdout", Move: model.ExperimentPause})
+				n.mustApply(fsm.TransitionExperiment{Scope: dev, Key: "holdout", Action: model.ExperimentPause})
 			}
 			require.InDelta(t, 200, n.percentServedOn("a")+n.percentServedOn("b"), 0, "an operator can still end both")
 		})

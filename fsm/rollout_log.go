@@ -51,7 +51,7 @@ func (t rolloutTable) logEvent(e *Environment, r *model.Rollout, event *model.Ev
 	if event.Seq == 1 {
 		x.Plan = r.Plan()
 	}
-	t.logRecord(e, r, model.Audit{Actor: event.Actor, Verb: "rollout." + string(event.Move), Reason: event.Why}, x)
+	t.logRecord(e, r, model.Audit{Actor: event.Actor, Verb: "rollout." + string(event.Action), Reason: event.Why}, x)
 }
 
 // logMeasurements appends measurements to the rollout log.
@@ -96,12 +96,12 @@ const (
 type rolloutNotificationData struct {
 	Rollout   string              `json:"rollout"`
 	Flag      string              `json:"flag"`
-	Seat      string              `json:"seat"`
+	Controls  string              `json:"seat"`
 	Candidate string              `json:"candidate"`
 	Stable    string              `json:"stable"`
 	Attempt   int                 `json:"attempt"`
 	Event     uint64              `json:"event,omitzero"` // sequence number in the rollout's history
-	Move      model.RolloutAction `json:"move,omitempty"`
+	Action    model.RolloutAction `json:"move,omitempty"`
 	Step      int                 `json:"step"`
 	Steps     int                 `json:"steps"`
 	Weight    model.Percent       `json:"weight"`
@@ -146,12 +146,12 @@ func rolloutNotificationOf(e *Environment, r *model.Rollout, kind string, event 
 	data := rolloutNotificationData{
 		Rollout:   r.ID,
 		Flag:      r.Flag,
-		Seat:      r.Seat,
+		Controls:  r.Controls,
 		Candidate: r.Candidate,
 		Stable:    r.Stable,
 		Attempt:   event.Attempt,
 		Event:     event.Seq,
-		Move:      event.Move,
+		Action:    event.Action,
 		Step:      event.Step,
 		Steps:     len(r.Steps()),
 		Weight:    event.Weight,
@@ -179,7 +179,7 @@ func notificationKind(r *model.Rollout, e *model.Event) string {
 	about := cmp.Or(e.Added, e.Pause)
 	switch {
 	case e.Kind == model.EventCompleted:
-	case e.Move == model.RolloutActionStart || e.Move == model.RolloutActionRetry:
+	case e.Action == model.RolloutActionStart || e.Action == model.RolloutActionRetry:
 		return NotificationStarted
 	case e.Override:
 		return NotificationOverridden

@@ -39,7 +39,7 @@ type errorsBlock struct {
 
 func (n *node) recordErrors(rollout string, b errorsBlock) error {
 	block := model.OutcomeBlock{
-		Metric: "errors", Seq: b.seq, Until: b.until, Arms: []model.OutcomeCount{{People: b.users[0]}, {People: b.users[1]}},
+		Metric: "errors", Seq: b.seq, Until: b.until, Arms: []model.OutcomeCount{{Users: b.users[0]}, {Users: b.users[1]}},
 		Evidence: []model.OutcomeEvidence{{Worse: b.worse}},
 	}
 	command := fsm.RecordOutcomes{Scope: dev, Rollout: rollout, Attempt: b.attempt, Blocks: []model.OutcomeBlock{block}}
@@ -60,11 +60,11 @@ func TestRecordOutcomes_CountsRolloutUsersPerWeight(t *testing.T) {
 	require.NoError(t, n.recordErrors(id, errorsBlock{attempt: 1, seq: 2, until: first + 1, users: []int64{7, 1}, worse: 5}),
 		"some are counted after the weight changed")
 	r := n.rollout(id)
-	require.Equal(t, []int64{16, 2}, r.Rounds[0].People)
+	require.Equal(t, []int64{16, 2}, r.Rounds[0].Users)
 	require.NoError(t, n.recordErrors(id, errorsBlock{attempt: 1, seq: 3, until: n.now + 1000, users: []int64{0, 1}, worse: 5}))
 	r = n.rollout(id)
-	require.Equal(t, []int64{0, 1}, r.Rounds[1].People)
-	require.EqualValues(t, 0, r.Compared[0].Arms[0].People, "another weight selects other users")
+	require.Equal(t, []int64{0, 1}, r.Rounds[1].Users)
+	require.EqualValues(t, 0, r.Compared[0].Arms[0].Users, "another weight selects other users")
 	require.EqualValues(t, 15, r.Compared[0].Evidence[0].Worse.Most, "what was proven stays proven")
 
 	restored := fsm.NewStore()
@@ -83,7 +83,7 @@ func TestRecordOutcomes_KeepsTheTotalsOfTheCurrentWeight(t *testing.T) {
 	report := func(round int, seq uint64, verdicts ...model.OutcomeVerdict) fsm.RecordOutcomes {
 		return fsm.RecordOutcomes{Scope: dev, Rollout: id, Attempt: 1, Weight: &model.WeightReport{Round: round, Exposed: []int64{90, 10},
 			Blocks: []model.OutcomeBlock{
-				{Metric: "errors", Seq: seq, Until: n.now + 1, Arms: []model.OutcomeCount{{People: 9}, {People: 1}}, Verdicts: verdicts},
+				{Metric: "errors", Seq: seq, Until: n.now + 1, Arms: []model.OutcomeCount{{Users: 9}, {Users: 1}}, Verdicts: verdicts},
 			}}}
 	}
 	totals := func() *model.MetricOutcomes { return &n.rollout(id).AtWeight.Metrics[0] }
@@ -91,7 +91,7 @@ func TestRecordOutcomes_KeepsTheTotalsOfTheCurrentWeight(t *testing.T) {
 	require.NoError(t, n.applyAsSystem(report(1, 1, harm)))
 	require.NoError(t, n.applyAsSystem(report(1, 1)), "a repetition")
 	require.ErrorContains(t, n.applyAsSystem(report(1, 3)), "is missing before block")
-	require.EqualValues(t, 9, totals().Arms[0].People)
+	require.EqualValues(t, 9, totals().Arms[0].Users)
 
 	restored := fsm.NewStore()
 	require.NoError(t, restored.Load(bytes.NewReader(n.saveSnapshot())))
@@ -100,7 +100,7 @@ func TestRecordOutcomes_KeepsTheTotalsOfTheCurrentWeight(t *testing.T) {
 	n.transitionRollout(id, model.RolloutActionPromote)
 	n.transitionRollout(id, model.RolloutActionPromote)
 	require.NoError(t, n.applyAsSystem(report(1, 1)), "of the previous weight")
-	require.Zero(t, totals().Arms[0].People)
+	require.Zero(t, totals().Arms[0].Users)
 	require.Empty(t, n.rollout(id).AtWeight.Exposed)
 	require.NotNil(t, totals().Decision(harm))
 
@@ -131,7 +131,7 @@ func TestRecordOutcomes_RejectsImpossibleReportsOfRollout(t *testing.T) {
 	atWeight := func(list []model.OutcomeBlock) *model.WeightReport {
 		return &model.WeightReport{Round: 1, Blocks: list}
 	}
-	huge, later := model.OutcomeCount{People: 1, Sum: math.MaxFloat64}, n.now+1
+	huge, later := model.OutcomeCount{Users: 1, Sum: math.MaxFloat64}, n.now+1
 	require.NoError(t, record(fsm.RecordOutcomes{Blocks: blocks(1, later, huge), Weight: atWeight(blocks(1, later, huge))}))
 	before := n.rollout(id)
 	for _, c := range []struct {
@@ -151,7 +151,7 @@ func TestRecordOutcomes_RejectsImpossibleReportsOfRollout(t *testing.T) {
 	require.NoError(t, record(fsm.RecordOutcomes{Weight: atWeight(blocks(1, later, huge))}), "a duplicate is ignored")
 
 	n.transitionRollout(id, model.RolloutActionAbort)
-	require.NoError(t, record(fsm.RecordOutcomes{Blocks: blocks(2, later, model.OutcomeCount{People: 5})}))
+	require.NoError(t, record(fsm.RecordOutcomes{Blocks: blocks(2, later, model.OutcomeCount{Users: 5})}))
 	require.Equal(t, before.Comparison, n.rollout(id).Comparison, "an ended rollout counts no more users")
 }
 

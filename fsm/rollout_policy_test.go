@@ -31,7 +31,7 @@ func TestMaxStep_RejectsLargeRolloutSteps(t *testing.T) {
 	})
 	id := n.startRollout(planForFlagF(t, `[{"setWeight":10},{"hold":"1h"},{"setWeight":60},{"hold":"1h"}]`))
 	n.requireRejected(model.KindInvalid, fsm.TransitionRollout{
-		Scope: dev, ID: id, Move: model.RolloutActionPromoteFull, Reason: "in a hurry",
+		Scope: dev, ID: id, Action: model.RolloutActionPromoteFull, Reason: "in a hurry",
 	})
 	n.transitionRollout(id, model.RolloutActionAbort)
 

@@ -67,9 +67,9 @@ func TestContinuedSplit_TakesTheCandidateFromNoUser(t *testing.T) {
 		n, flag, split := newNode(t), decodeFlag(t, flagServingOff("f")), drawSplit(rt)
 		plan := planForFlagF(t, `[]`)
 		if rapid.Bool().Draw(rt, "in a rule") {
-			flag.Rules, plan.Seat = []evaluator.Rule{{ID: "r"}}, "rule:r"
+			flag.Rules, plan.Controls = []evaluator.Rule{{ID: "r"}}, "rule:r"
 		}
-		n.mustApply(fsm.PutFlag{Scope: dev, Flag: model.WithServe(flag, plan.Seat, evaluator.Serve{Split: split})})
+		n.mustApply(fsm.PutFlag{Scope: dev, Flag: model.WithServe(flag, plan.Controls, evaluator.Serve{Split: split})})
 		weights := rapid.SliceOfN(rapid.IntRange(1, 100), 1, 4).Draw(rt, "steps")
 		slices.Sort(weights)
 		for _, percent := range weights {
@@ -91,7 +91,7 @@ func TestContinuedSplit_TakesTheCandidateFromNoUser(t *testing.T) {
 				evaluator.Weight{Variant: "on", Weight: max(percent*1000, int(n.rollout(id).InitialWeight()))},
 				served.Weights[0],
 			)
-			require.Empty(rt, model.WithServe(flag, plan.Seat, evaluator.Serve{Split: served}).Check())
+			require.Empty(rt, model.WithServe(flag, plan.Controls, evaluator.Serve{Split: served}).Check())
 			for user := range now {
 				require.True(rt, now[user] == "on" || before[user] != "on" && percent < 100, "user %d at %d %%", user, percent)
 			}

@@ -31,7 +31,7 @@ func (d rolloutDraft) checkPlan(c Command, p *model.Plan) (stable string, err er
 		return "", withCode(detailUnknownFlag,
 			notFoundError(c, textf("there is no flag %q; check the key and the environment", p.Flag)))
 	}
-	f, rolloutTarget := t.flagDefinition(), cmp.Or(p.Seat, model.TargetDefault)
+	f, rolloutTarget := t.flagDefinition(), cmp.Or(p.Controls, model.TargetDefault)
 	var problems evaluator.Problems
 	serve := model.ServeAt(f, rolloutTarget)
 	switch {
@@ -98,7 +98,7 @@ func (d *draft) checkTargetFree(c Command, flag, rolloutTarget string) error {
 // checkTargetFreeFor is like checkTargetFree, but ignores the override of owner.
 func (d *draft) checkTargetFreeFor(c Command, flag, rolloutTarget, owner string) error {
 	for _, x := range d.editOf(model.ObjectFlag, flag).overrides {
-		if x.Owner != owner && x.Effect != nil && x.Seat == rolloutTarget {
+		if x.Owner != owner && x.Effect != nil && x.Controls == rolloutTarget {
 			if err := experimentControls(x); err != nil {
 				return forCommand(c, err)
 			}
@@ -159,7 +159,7 @@ func (l *rolloutList) removalAction(owner string) model.RolloutAction {
 // checkCompletable checks that the flag and the controlled default or rule still exist.
 func (d rolloutDraft) checkCompletable(c Command, r *model.Rollout) error {
 	t := d.editOf(model.ObjectFlag, r.Flag)
-	if t.after == nil || r.Plan().Target.Value == nil && model.ServeAt(t.flagDefinition(), r.Seat) == nil {
+	if t.after == nil || r.Plan().Target.Value == nil && model.ServeAt(t.flagDefinition(), r.Controls) == nil {
 		return withDetail(forCommand(c, &model.Error{Kind: model.KindConflict, Revision: r.Revision}),
 			"the flag or the rule that it controls is gone, so it cannot complete; abort the rollout")
 	}
@@ -211,7 +211,7 @@ func (d rolloutDraft) checkFlagEdit(t *itemEdit) error {
 		}
 		controls := experimentControls(x)
 		f, old := t.flagDefinition(), t.before.Flag()
-		previous, current := model.ServeAt(old, x.Seat), model.ServeAt(f, x.Seat)
+		previous, current := model.ServeAt(old, x.Controls), model.ServeAt(f, x.Controls)
 		switch {
 		// Before CompletionEdits, a batch could remove a controlled rule, so previous can be nil.
 		case current == nil, previous == nil, previous.Variant != current.Variant, current.Split != nil && previous.Split == nil,
@@ -223,7 +223,7 @@ func (d rolloutDraft) checkFlagEdit(t *itemEdit) error {
 				textf(
 					"%[1]s controls its %[2]s, so you cannot change what that serves, remove the variants in use, or archive the flag",
 					x.Owner,
-					rolloutTargetMessage(x.Seat),
+					rolloutTargetMessage(x.Controls),
 					d.env.removalAction(x.Owner),
 				)))
 		}
@@ -243,7 +243,7 @@ func (d rolloutDraft) newControlledError(t *itemEdit, x model.Override) *model.E
 
 // raisesCandidate reports whether an edited flag raises the candidate of a rollout to at least the weight that the rollout serves.
 func raisesCandidate(f *evaluator.Flag, r *model.Rollout) bool {
-	serve := model.ServeAt(f, r.Seat)
+	serve := model.ServeAt(f, r.Controls)
 	if serve == nil || f.Archived {
 		return false
 	}

@@ -19,7 +19,7 @@ func flagFWithStaffRule() string {
 
 func planForStaffRule(t testing.TB) *model.Plan {
 	p := planForFlagF(t, stepsWithManualHold)
-	p.Name, p.Seat = "staff", "rule:staff"
+	p.Name, p.Controls = "staff", "rule:staff"
 	return p
 }
 
@@ -109,7 +109,7 @@ func TestRollout_ProtectsItsRule(t *testing.T) {
 		require.ErrorContains(t, n.requireRejected(model.KindConflict, c), "abort that first")
 	}
 	for _, c := range []fsm.Command{removeRule, fsm.DeleteFlag{Scope: dev, Key: "f"}} {
-		complete := fsm.TransitionRollout{Scope: dev, ID: id, Move: model.RolloutActionPromoteFull, Reason: "urgent"}
+		complete := fsm.TransitionRollout{Scope: dev, ID: id, Action: model.RolloutActionPromoteFull, Reason: "urgent"}
 		require.ErrorContains(t, n.requireRejected(model.KindConflict, devBatch(c, complete)), "is gone, so it cannot complete")
 	}
 	require.True(t, n.mustApply(edit(`"default":{"variant":"off"}`, `"default":{"variant":"on"}`)).Changed)
@@ -150,7 +150,7 @@ func TestCompletion_DoesNotExposeRuleOfAnotherRollout(t *testing.T) {
 		n = nodeOfVersion(t, version)
 		n.putFlags(flagFWithStaffRule())
 		staff, id := n.startRollout(planForStaffRule(t)), n.startRollout(planForFlagF(t, stepsWithManualHold))
-		return n, fsm.TransitionRollout{Scope: dev, ID: id, Move: model.RolloutActionPromoteFull, Reason: "urgent"}, staff
+		return n, fsm.TransitionRollout{Scope: dev, ID: id, Action: model.RolloutActionPromoteFull, Reason: "urgent"}, staff
 	}
 	removeRule, restoreRule := putFlagCommand(t, flagServingOff("f")), putFlagCommand(t, flagFWithStaffRule())
 	n, complete, staff := start(fsm.StateVersion)
@@ -184,7 +184,7 @@ func TestCompletion_ExemptsOnlyItselfFromPolicy(t *testing.T) {
 			id := n.startRollout(planForFlagF(t, `[{"setWeight":90},{"hold":{}}]`))
 			n.mustApply(fsm.SetPolicy{Scope: dev, Policy: model.Policy{MaxStep: new(20_000), TemporaryOwner: new(true)}})
 			batch := devBatch(putFlagCommand(t, c.edit),
-				fsm.TransitionRollout{Scope: dev, ID: id, Move: model.RolloutActionPromoteFull, Reason: "urgent"})
+				fsm.TransitionRollout{Scope: dev, ID: id, Action: model.RolloutActionPromoteFull, Reason: "urgent"})
 			if c.want != "" {
 				require.ErrorContains(t, n.requireRejected(model.KindInvalid, batch), c.want)
 				return
@@ -198,7 +198,7 @@ func TestCompletion_ExemptsOnlyItselfFromPolicy(t *testing.T) {
 func TestCompletion_WritesFlagThatItsBatchCreates(t *testing.T) {
 	n := newNode(t)
 	n.mustApply(devBatch(putFlagCommand(t, flagServingOff("f")), fsm.StartRollout{Plan: planForFlagF(t, stepsWithManualHold)},
-		fsm.TransitionRollout{ID: model.RolloutID("p", n.index()+1), Move: model.RolloutActionPromoteFull, Reason: "urgent"}))
+		fsm.TransitionRollout{ID: model.RolloutID("p", n.index()+1), Action: model.RolloutActionPromoteFull, Reason: "urgent"}))
 	require.Equal(t, "on", n.evaluateForUser1("f").Variant)
 }
 
@@ -207,7 +207,7 @@ func TestCompletion_WithinRollbackWindowMayEnableFlagUnderMaxStep(t *testing.T) 
 	n := newNode(t)
 	n.putFlags(flagFWithStaffRule())
 	plan := planForFlagF(t, `[{"setWeight":20},{"hold":{}}]`)
-	plan.RollbackWindow = &model.RollbackWindow{Landings: 1}
+	plan.RollbackWindow = &model.RollbackWindow{Completions: 1}
 	back := *plan
 	back.Target.Variant = "off"
 	for _, p := range []*model.Plan{plan, &back} {

@@ -58,7 +58,7 @@ func (n *node) rollout(id string) *model.Rollout {
 
 func (n *node) transitionRollout(id string, m model.RolloutAction) fsm.Receipt {
 	n.t.Helper()
-	return n.mustApply(fsm.TransitionRollout{Scope: dev, ID: id, Move: m, Reason: "because"})
+	return n.mustApply(fsm.TransitionRollout{Scope: dev, ID: id, Action: m, Reason: "because"})
 }
 
 // controllerProposal returns the controller's proposal for an action, fenced by the rollout's current state.
@@ -67,7 +67,7 @@ func (n *node) controllerProposal(id string, m model.RolloutAction, pause model.
 	r := n.rollout(id)
 	revision := r.Revision
 	return &fsm.Proposal{Actor: model.Actor{Kind: model.ActorSystem, ID: "pilot"}, ControllerTerm: n.term, ExpectedRevision: &revision,
-		Command: n.encode(fsm.TransitionRollout{Scope: dev, ID: id, Move: m, Seq: r.Seq + 1, Pause: pause, Reason: "as told"})}
+		Command: n.encode(fsm.TransitionRollout{Scope: dev, ID: id, Action: m, Seq: r.Seq + 1, Pause: pause, Reason: "as told"})}
 }
 
 func (n *node) transitionAsController(id string, m model.RolloutAction) {
@@ -151,7 +151,7 @@ func TestRollout_PromoteOverridesAnalysis(t *testing.T) {
 	require.Equal(t, model.RunOverridden, r.Runs[0].Phase)
 	require.Equal(t, "ann", r.Runs[0].By.ID)
 	n.transitionRollout(id, model.RolloutActionAbort)
-	n.requireRejected(model.KindIllegal, fsm.TransitionRollout{Scope: dev, ID: id, Move: model.RolloutActionPromote})
+	n.requireRejected(model.KindIllegal, fsm.TransitionRollout{Scope: dev, ID: id, Action: model.RolloutActionPromote})
 	n.transitionRollout(id, model.RolloutActionPromoteFull)
 	require.Equal(t, model.PhaseCompleted, n.rollout(id).Phase)
 	require.Equal(t, 1, n.rollout(id).RunCount)
@@ -185,7 +185,7 @@ func TestRollout_RepeatedAbortIsIdempotent(t *testing.T) {
 	for _, m := range actions {
 		if m != model.RolloutActionPause {
 			require.Contains(t,
-				n.requireRejected(model.KindIllegal, fsm.TransitionRollout{Scope: dev, ID: id, Move: m, Reason: "x"}).Detail, "rolled_back")
+				n.requireRejected(model.KindIllegal, fsm.TransitionRollout{Scope: dev, ID: id, Action: m, Reason: "x"}).Detail, "rolled_back")
 		}
 	}
 }
@@ -201,7 +201,7 @@ func TestRollout_RejectsStaleAndFencedActions(t *testing.T) {
 	n.transitionAsController(id, model.RolloutActionAdvance)
 	n.requireProposalRejected(model.KindConflict, stale)
 	misnumbered := n.controllerProposal(id, model.RolloutActionAdvance, "")
-	misnumbered.Command = n.encode(fsm.TransitionRollout{Scope: dev, ID: id, Move: model.RolloutActionRollback, Seq: n.rollout(id).Seq + 2})
+	misnumbered.Command = n.encode(fsm.TransitionRollout{Scope: dev, ID: id, Action: model.RolloutActionRollback, Seq: n.rollout(id).Seq + 2})
 	require.Contains(t, n.requireProposalRejected(model.KindConflict, misnumbered).Detail, "this is action 4")
 	unfenced := n.controllerProposal(id, model.RolloutActionAdvance, "")
 	unfenced.ControllerTerm = 0
@@ -213,7 +213,7 @@ func TestRollout_RejectsStaleAndFencedActions(t *testing.T) {
 	n.now += 10 * secondMillis
 	n.requireProposalRejected(model.KindConflict, raced)
 	require.Zero(t, n.percentServedOn("f"))
-	signIn := n.proposalFromAnn(fsm.TransitionRollout{Scope: dev, ID: id, Move: model.RolloutActionAdvance, Seq: 1})
+	signIn := n.proposalFromAnn(fsm.TransitionRollout{Scope: dev, ID: id, Action: model.RolloutActionAdvance, Seq: 1})
 	n.requireProposalRejected(model.KindDenied, signIn)
 }
 
@@ -270,7 +270,7 @@ func TestFreeze_BlocksIncreasesAndExtendsHolds(t *testing.T) {
 	n.now += 120 * secondMillis
 	require.Contains(t, n.requireProposalRejected(model.KindFrozen, n.controllerProposal(id, model.RolloutActionAdvance, "")).Detail,
 		"incident 7")
-	n.requireRejected(model.KindFrozen, fsm.TransitionRollout{Scope: dev, ID: id, Move: model.RolloutActionPromote})
+	n.requireRejected(model.KindFrozen, fsm.TransitionRollout{Scope: dev, ID: id, Action: model.RolloutActionPromote})
 	n.requireRejected(model.KindFrozen, fsm.StartRollout{Scope: dev, Plan: planForFlagF(t, `[{"setWeight":20},{"hold":"60s"}]`)})
 	n.now = frozenAt + 8*60*secondMillis
 	n.putFlags(flagServingOff("other")) // any entry advances the time
@@ -322,8 +322,8 @@ func TestRollout_BlueGreenSwitchesAtomically(t *testing.T) {
 	require.InDelta(t, 0.01, n.percentServedOn("f"), 0.001)
 	n.transitionAsController(id, model.RolloutActionAdvance)
 	require.Equal(t, model.ReasonApproval, n.rollout(id).Reason)
-	n.requireRejected(model.KindDenied, fsm.TransitionRollout{Scope: dev, ID: id, Move: model.RolloutActionApprove})
-	p := n.proposalFromAnn(fsm.TransitionRollout{Scope: dev, ID: id, Move: model.RolloutActionApprove})
+	n.requireRejected(model.KindDenied, fsm.TransitionRollout{Scope: dev, ID: id, Action: model.RolloutActionApprove})
+	p := n.proposalFromAnn(fsm.TransitionRollout{Scope: dev, ID: id, Action: model.RolloutActionApprove})
 	p.Actor.ID = "bob"
 	require.NoError(t, n.apply(p).Err)
 	require.InDelta(t, 100, n.percentServedOn("f"), 0)
@@ -356,7 +356,7 @@ func TestRollout_RollbackWindowSkipsSteps(t *testing.T) {
 	n.putFlags(flag)
 	to := func(v string) model.Phase {
 		p := planForFlagF(t, `[{"setWeight":10},{"hold":{}}]`)
-		p.Target.Variant, p.RollbackWindow = v, &model.RollbackWindow{Landings: 2}
+		p.Target.Variant, p.RollbackWindow = v, &model.RollbackWindow{Completions: 2}
 		id := n.startRollout(p)
 		phase := n.rollout(id).Phase
 		if phase.Live() {
@@ -410,7 +410,7 @@ func TestRollout_CannotCompleteOnKilledFlag(t *testing.T) {
 	n.putFlags(flagServingOff("f"))
 	id := n.startRollout(planForFlagF(t, `[{"setWeight":50},{"hold":{}}]`))
 	n.mustApply(fsm.Kill{Scope: dev, Key: "f", Reason: "errors"})
-	full := fsm.TransitionRollout{Scope: dev, ID: id, Move: model.RolloutActionPromoteFull, Reason: "the wrong one"}
+	full := fsm.TransitionRollout{Scope: dev, ID: id, Action: model.RolloutActionPromoteFull, Reason: "the wrong one"}
 	require.Contains(t, n.requireRejected(model.KindInvalid, full).Problems.Error(), "unkill it first")
 	n.mustApply(fsm.Unkill{Scope: dev, Key: "f"})
 	require.Zero(t, n.percentServedOn("f"))

@@ -24,9 +24,9 @@ func TestTransitionRollout_ErrorsNameActionAndRollout(t *testing.T) {
 	n := newNode(t)
 	n.putFlags(flagServingOff("f"))
 	id := n.startRollout(planForFlagF(t, stepsWithManualHold))
-	e := n.requireRejected(model.KindIllegal, fsm.TransitionRollout{Scope: dev, ID: id, Move: model.RolloutActionRetry})
+	e := n.requireRejected(model.KindIllegal, fsm.TransitionRollout{Scope: dev, ID: id, Action: model.RolloutActionRetry})
 	require.Equal(t, []string{"rollout.retry", `rollout "` + id + `" in default/dev`}, []string{e.Op, e.Target})
-	e = n.requireRejected(model.KindNotFound, fsm.TransitionRollout{Scope: dev, ID: "unknown", Move: model.RolloutActionAbort})
+	e = n.requireRejected(model.KindNotFound, fsm.TransitionRollout{Scope: dev, ID: "unknown", Action: model.RolloutActionAbort})
 	require.ErrorContains(t, e, "rollout not found")
 }
 
@@ -61,8 +61,8 @@ func TestRolloutEvent_RecordsBurningBudget(t *testing.T) {
 	require.NoError(t, n.reportBurnForBudgetRevision(budget, model.Burn{Tier: model.BurnPage}).Err)
 	n.transitionRollout(id, model.RolloutActionAbort)
 	events := n.rollout(id).History()
-	require.Nil(t, events[1].Was.Burn)
-	require.Equal(t, model.BurnPage, events[2].Was.Burn.Tier)
+	require.Nil(t, events[1].Previous.Burn)
+	require.Equal(t, model.BurnPage, events[2].Previous.Burn.Tier)
 }
 
 func TestRolloutNotification_NamesReasonOfWait(t *testing.T) {

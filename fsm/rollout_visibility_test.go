@@ -12,7 +12,7 @@ import (
 // An older release's log replays to the same state: a candidate that it considered hidden stays hidden until the upgrade.
 func TestCandidateReachability_DependsOnStateVersion(t *testing.T) {
 	n := bootstrapNode(t, []fsm.Command{
-		fsm.LeaderEstablished{Term: 1, ServerID: "a", ClusterID: clusterID, Epoch: epoch, LawLow: 1, LawHigh: 2},
+		fsm.LeaderEstablished{Term: 1, ServerID: "a", ClusterID: clusterID, Epoch: epoch, OldestVersion: 1, NewestVersion: 2},
 		fsm.RaiseVersion{Version: 2},
 	})
 	required := `{"key":"p","type":"boolean","enabled":true,"variants":[{"key":"on","value":true},{"key":"off","value":false}],"off":"off",` +

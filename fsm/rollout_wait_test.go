@@ -12,7 +12,7 @@ import (
 // transitionRolloutAs performs an action as a user other than the one who started the rollout.
 func (n *node) transitionRolloutAs(signIn, id string, m model.RolloutAction, reason string) {
 	n.t.Helper()
-	p := n.proposalFromAnn(fsm.TransitionRollout{Scope: dev, ID: id, Move: m, Reason: reason})
+	p := n.proposalFromAnn(fsm.TransitionRollout{Scope: dev, ID: id, Action: m, Reason: reason})
 	p.Actor.ID = signIn
 	out := n.apply(p)
 	require.NoError(n.t, out.Err)
@@ -100,7 +100,7 @@ func TestPause_IsTrackedPerUser(t *testing.T) {
 	n.transitionRolloutAs("bob", id, model.RolloutActionPause, "one")
 	n.transitionRolloutAs("carl", id, model.RolloutActionPause, "two")
 	n.transitionRolloutAs("bob", id, model.RolloutActionPause, "three")
-	again := n.proposalFromAnn(fsm.TransitionRollout{Scope: dev, ID: id, Move: model.RolloutActionPause, Reason: "three"})
+	again := n.proposalFromAnn(fsm.TransitionRollout{Scope: dev, ID: id, Action: model.RolloutActionPause, Reason: "three"})
 	again.Actor.ID = "bob"
 	require.False(t, n.apply(again).Receipt.Changed)
 	var all []string
@@ -110,7 +110,7 @@ func TestPause_IsTrackedPerUser(t *testing.T) {
 	require.Equal(t, []string{"carl two", "bob three", " the step lasts until an operator promotes"}, all)
 	n.transitionRollout(id, model.RolloutActionResume)
 	require.Equal(t, []model.Reason{model.ReasonHold}, waitReasons(n.rollout(id)))
-	n.requireRejected(model.KindIllegal, fsm.TransitionRollout{Scope: dev, ID: id, Move: model.RolloutActionResume})
+	n.requireRejected(model.KindIllegal, fsm.TransitionRollout{Scope: dev, ID: id, Action: model.RolloutActionResume})
 }
 
 // A hold's timer stops for every wait reason except missing data, and overlapping waits count once.
@@ -185,7 +185,7 @@ func TestCandidateReachability_UnreachableCandidateIsNotMeasuredOrCompleted(t *t
 			n.now += 7200 * secondMillis
 			n.requireProposalRejected(model.KindIllegal, n.controllerProposal(id, model.RolloutActionComplete, ""))
 			require.Contains(t, n.requireRejected(model.KindIllegal,
-				fsm.TransitionRollout{Scope: dev, ID: id, Move: model.RolloutActionResume}).Detail, c.reason)
+				fsm.TransitionRollout{Scope: dev, ID: id, Action: model.RolloutActionResume}).Detail, c.reason)
 			n.mustApply(c.show)
 			require.Equal(t, model.PhaseHolding, n.rollout(id).Phase)
 			n.requireProposalRejected(model.KindIllegal, n.controllerProposal(id, model.RolloutActionComplete, ""))
@@ -217,7 +217,7 @@ func TestAnalysis_MostlyErrorsIsNotEvidence(t *testing.T) {
 // A log of state version 1 must replay to the hash that its release computed.
 func TestReplay_Version1WaitsKeepTheirHash(t *testing.T) {
 	n := bootstrapNode(t, []fsm.Command{
-		fsm.LeaderEstablished{Term: 1, ServerID: "a", ClusterID: clusterID, Epoch: epoch, LawLow: 1, LawHigh: 1},
+		fsm.LeaderEstablished{Term: 1, ServerID: "a", ClusterID: clusterID, Epoch: epoch, OldestVersion: 1, NewestVersion: 1},
 	})
 	buildVersion1WaitLog(t, n)
 	require.Equal(t, "0024a76d458eb5d303f4781ad55d81746ce68aad8c7b95a1dc71594c7ae16dfe", n.store.State().FullHash())

@@ -101,7 +101,7 @@ func TestRouteTargets_RouteKeepsServedTargets(t *testing.T) {
 	n.requireRejected(model.KindInvalid, putShopRoute("red"))
 	n.transitionRollout(id, model.RolloutActionAbort)
 	n.mustApply(putShopRoute("red"))
-	n.requireRejected(model.KindInvalid, fsm.TransitionRollout{Scope: dev, ID: id, Move: model.RolloutActionRetry})
+	n.requireRejected(model.KindInvalid, fsm.TransitionRollout{Scope: dev, ID: id, Action: model.RolloutActionRetry})
 }
 
 // An earlier version without a target cannot get traffic, so its restore would only seem to succeed.

@@ -175,13 +175,13 @@ func TestSchedule_PermanentRunWritesDefinition(t *testing.T) {
 	n := newNode(t)
 	n.putFlags(flagServingOn("a", ""))
 	id := n.createSchedule(model.Schedule{
-		Flag: "a", Action: model.ActionPercentage, Weight: 25_000, Start: instantAfterMinutes(10), Land: true,
+		Flag: "a", Action: model.ActionPercentage, Weight: 25_000, Start: instantAfterMinutes(10), Permanent: true,
 	})
 	n.advanceScheduleAtMinute(10, "a", id)
 	f, _ := n.devEnv().Flag("a")
 	require.Equal(t, 25_000, f.Flag().Default.Split.Weights[0].Weight)
 	require.Equal(t, "ended", new(n.scheduleOverride(id)).ScheduleStatus())
-	id = n.createSchedule(model.Schedule{Flag: "a", Action: model.ActionDisable, Start: instantAfterMinutes(20), Land: true})
+	id = n.createSchedule(model.Schedule{Flag: "a", Action: model.ActionDisable, Start: instantAfterMinutes(20), Permanent: true})
 	n.advanceScheduleAtMinute(20, "a", id)
 	f, _ = n.devEnv().Flag("a")
 	require.False(t, f.Flag().Enabled)
@@ -236,7 +236,7 @@ func TestPutSchedule_InvalidScheduleReportsField(t *testing.T) {
 		"/schedule/targetValue":      {Flag: "timeout", Action: model.ActionValue, Value: &number, Start: instantAfterMinutes(1)},
 		"/schedule/targetPercentage": {Flag: "a", Action: model.ActionPercentage, Weight: 100_001, Start: instantAfterMinutes(1)},
 		"/schedule/cron":             {Flag: "a", Action: model.ActionEnable, Cron: "@daily"},
-		"/schedule/land":             {Flag: "a", Action: model.ActionEnable, Cron: "0 1 * * *", Land: true},
+		"/schedule/land":             {Flag: "a", Action: model.ActionEnable, Cron: "0 1 * * *", Permanent: true},
 		"/schedule/rule":             {Flag: "a", Action: model.ActionValue, Variant: "on", Rule: "none", Start: instantAfterMinutes(1)},
 		"/schedule/id":               {ID: "mine", Flag: "a", Action: model.ActionEnable, Start: instantAfterMinutes(1)},
 	} {

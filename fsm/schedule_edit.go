@@ -19,7 +19,7 @@ func (d *draft) schedules() scheduleDraft { return scheduleDraft{d} }
 
 // override returns the override of a schedule with the progress p.
 func (d scheduleDraft) override(s *model.Schedule, p model.Progress, by model.Actor) model.Override {
-	return model.Override{Flag: s.Flag, Owner: s.Owner(), Seat: s.RolloutTarget(), Effect: s.EffectAt(&p), Schedule: s, Progress: &p,
+	return model.Override{Flag: s.Flag, Owner: s.Owner(), Controls: s.RolloutTarget(), Effect: s.EffectAt(&p), Schedule: s, Progress: &p,
 		Revision: d.state.index, At: d.state.now, By: by}
 }
 
@@ -73,7 +73,7 @@ func (d scheduleDraft) add(c PutSchedule, t *itemEdit) error {
 	}
 	// A target has one end date, so a new one replaces it.
 	list := slices.DeleteFunc(slices.Clone(t.overrides),
-		func(x model.Override) bool { return flagrule.EndsTarget(&s) && x.Seat == s.RolloutTarget() })
+		func(x model.Override) bool { return flagrule.EndsTarget(&s) && x.Controls == s.RolloutTarget() })
 	// One batch may add several schedules to a flag at the same revision.
 	for nth := 1; s.ID == "" || slices.ContainsFunc(list, ownedBy(s.Owner())); nth++ {
 		s.ID = model.ScheduleID(d.state.index, nth)
@@ -94,7 +94,7 @@ func (d scheduleDraft) continueDropped(s *model.Schedule, t *itemEdit) (_ model.
 	}
 	now, completed := model.Instant(d.state.now), *s
 	completed.Start = ""
-	if s.Land || s.Start > now || len(d.checkNew(&completed, t)) > 0 {
+	if s.Permanent || s.Start > now || len(d.checkNew(&completed, t)) > 0 {
 		return model.Progress{}, false
 	}
 	completed.Start = s.Start
@@ -218,7 +218,7 @@ func baseVariant(f *evaluator.Flag, serve *evaluator.Serve, on string) string {
 // each other.
 func blockingOverride(list []model.Override, s *model.Schedule) (model.Override, bool) {
 	at := slices.IndexFunc(list, func(x model.Override) bool {
-		return x.Effect != nil && x.Seat == s.RolloutTarget() && (x.Schedule == nil || x.Schedule.Declared())
+		return x.Effect != nil && x.Controls == s.RolloutTarget() && (x.Schedule == nil || x.Schedule.Declared())
 	})
 	if at < 0 {
 		return model.Override{}, false
@@ -296,7 +296,7 @@ func (d scheduleDraft) setPaused(c SwitchSchedule) error {
 	default:
 		if owner, taken := blockingOverride(slices.Delete(slices.Clone(t.overrides), at, at+1), x.Schedule); taken && p.On {
 			return withDetail(forCommand(c, &model.Error{Kind: model.KindConflict, Revision: owner.Revision}),
-				textf("%[2]s controls the %[1]s now; end that first", rolloutTargetMessage(x.Seat), owner.Owner))
+				textf("%[2]s controls the %[1]s now; end that first", rolloutTargetMessage(x.Controls), owner.Owner))
 		}
 		if p.State == model.ScheduleSuspended && d.hasRecurrenceEnded(x.Schedule) {
 			p.On = false // otherwise users would get the occurrence again until the leader ends it

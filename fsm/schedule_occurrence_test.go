@@ -47,7 +47,7 @@ func TestSetEnabled_EndsOpposingOccurrence(t *testing.T) {
 			n.mustApply(fsm.SwitchSchedule{Scope: dev, Flag: "a", ID: n.devEnv().Scheduled()[0].Schedule.ID, Running: true})
 		}, "off"},
 		"permanent run": {model.ActionEnable, func(n *node) {
-			s := model.Schedule{Flag: "a", Action: model.ActionDisable, Start: instantAfterMinutes(20), Land: true}
+			s := model.Schedule{Flag: "a", Action: model.ActionDisable, Start: instantAfterMinutes(20), Permanent: true}
 			n.advanceScheduleAtMinute(20, "a", n.createSchedule(s))
 		}, "off"},
 	} {

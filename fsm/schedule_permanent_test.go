@@ -24,7 +24,7 @@ func TestSchedule_PermanentRunIsSkippedIfPolicyRejectsIt(t *testing.T) {
 			n.putFlags(flagServingOff("a"))
 			id := n.createSchedule(model.Schedule{
 				Flag: "a", Action: model.ActionPercentage, Variant: "on", Base: "off", Weight: 50_000,
-				Start: instantAfterMinutes(10), Land: true,
+				Start: instantAfterMinutes(10), Permanent: true,
 			})
 			n.mustApply(fsm.SetPolicy{Scope: dev, Policy: model.Policy{MaxStep: &c.maxStep}})
 			declared := n.devEnv().DeclaredHash()
@@ -46,7 +46,7 @@ func TestSchedule_PermanentRunIsSkippedIfPolicyRejectsIt(t *testing.T) {
 func TestSchedule_PermanentRunBlocksLaterRequestUnlessItReducesExposure(t *testing.T) {
 	n := nodeRequiringOneApproval(t)
 	n.putFlags(flagServingOn("a", ""))
-	n.createSchedule(model.Schedule{Flag: "a", Action: model.ActionValue, Variant: "off", Start: instantAfterMinutes(10), Land: true})
+	n.createSchedule(model.Schedule{Flag: "a", Action: model.ActionValue, Variant: "off", Start: instantAfterMinutes(10), Permanent: true})
 	edit := n.openAndApprove(0, editDescriptionCommand(t, "a", "1"))
 	require.Contains(t, n.requireRejected(model.KindConflict, scheduleChangeInMillisCommand(n, dev, edit, 3_600_000)).Detail,
 		"the permanent schedule")
@@ -60,7 +60,7 @@ func TestSchedule_PermanentRunIsSkippedUnderSuspendedScheduleFromFile(t *testing
 		n.putFlags(flagServingOff("a"))
 		n.mustApply(launchCommand(1))
 		n.mustApply(fsm.KillRollouts{Scope: dev})
-		run := model.Schedule{Flag: "a", Action: model.ActionValue, Variant: "on", Start: instantAfterMinutes(10), Land: true}
+		run := model.Schedule{Flag: "a", Action: model.ActionValue, Variant: "on", Start: instantAfterMinutes(10), Permanent: true}
 		return n, n.createSchedule(run)
 	}
 	n, id := suspended(stateversion.SuspendedSchedules)

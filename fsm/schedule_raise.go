@@ -88,18 +88,18 @@ func isPendingRaise(x model.Override) bool {
 
 // isOvertakenRaise reports whether x is a pending raise that would take a variant from its users if it ran now.
 func isOvertakenRaise(f *evaluator.Flag, overrides []model.Override, x model.Override) bool {
-	if !isPendingRaise(x) || model.ServeAt(f, x.Seat) == nil {
+	if !isPendingRaise(x) || model.ServeAt(f, x.Controls) == nil {
 		return false
 	}
 	served := slices.DeleteFunc(slices.Clone(overrides), func(other model.Override) bool { return other.Effect == nil })
-	return !onlyRaises(x.Schedule, lastingServe(f, served, x.Seat))
+	return !onlyRaises(x.Schedule, lastingServe(f, served, x.Controls))
 }
 
 // unmarkRaisesAfter follows a planned step of a default or rule. A later schedule that lowers its percentage may be meant to do that.
 func (d scheduleDraft) unmarkRaisesAfter(t *itemEdit, rolloutTarget string, planned evaluator.Serve) {
 	d.notePlannedStep(t, rolloutTarget, planned)
 	for i, x := range t.overrides {
-		if isPendingRaise(x) && x.Seat == rolloutTarget && !onlyRaises(x.Schedule, planned) {
+		if isPendingRaise(x) && x.Controls == rolloutTarget && !onlyRaises(x.Schedule, planned) {
 			p := *x.Progress
 			p.IsRaise, t.overrides = false, slices.Clone(t.overrides)
 			t.overrides[i] = d.override(x.Schedule, p, x.By)
@@ -111,12 +111,12 @@ func (d scheduleDraft) unmarkRaisesAfter(t *itemEdit, rolloutTarget string, plan
 func (d scheduleDraft) unmarkRaisesAfterChange() {
 	for _, t := range d.edits {
 		for _, x := range t.overrides {
-			if !isPendingRaise(x) && !awaitsVerdict(x) || x.Seat == model.TargetEnabled || !t.editsExistingFlag() {
+			if !isPendingRaise(x) && !awaitsVerdict(x) || x.Controls == model.TargetEnabled || !t.editsExistingFlag() {
 				continue
 			}
-			was, is := model.ServeAt(t.before.Flag(), x.Seat), model.ServeAt(t.flagDefinition(), x.Seat)
+			was, is := model.ServeAt(t.before.Flag(), x.Controls), model.ServeAt(t.flagDefinition(), x.Controls)
 			if was != nil && is != nil && !maps.Equal(flagrule.WeightsOf(*was), flagrule.WeightsOf(*is)) {
-				d.unmarkRaisesAfter(t, x.Seat, *is)
+				d.unmarkRaisesAfter(t, x.Controls, *is)
 			}
 		}
 	}

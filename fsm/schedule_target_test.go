@@ -24,7 +24,7 @@ func targetEnd(key string, minutes int) model.Schedule {
 		Action:       model.ActionRemoveTarget,
 		TargetingKey: key,
 		Start:        instantAfterMinutes(minutes),
-		Land:         true,
+		Permanent:    true,
 	}
 }
 
@@ -43,7 +43,7 @@ func addSampleTargetEnds(n *node) {
 	require.NoError(n.t, n.applyAsSystem(fsm.ExpireKeys{Scope: dev, Node: "segment/trials"}))
 	id := n.openChangeAsUser("ann", dev,
 		fsm.OpenChange{Scope: dev, Title: "discussed", Commands: []fsm.Command{fsm.SetEnabled{Key: "trial"}}})
-	n.mustApplyAsUser("bob", fsm.TransitionChange{Scope: dev, ID: id, Move: fsm.ChangeActionComment, Comment: "why now?"})
+	n.mustApplyAsUser("bob", fsm.TransitionChange{Scope: dev, ID: id, Action: fsm.ChangeActionComment, Comment: "why now?"})
 }
 
 func TestTargetEnd_RemovesOnlyItsKeyAfterOtherEditsAndKills(t *testing.T) {
@@ -111,7 +111,7 @@ func TestTargetEnd_RejectsInvalidSchedules(t *testing.T) {
 	n.putFlags(flagTargeting("on", `"acme"`, "off"))
 	for _, edit := range []func(*model.Schedule){
 		func(s *model.Schedule) { s.TargetingKey = "" },
-		func(s *model.Schedule) { s.Land = false },
+		func(s *model.Schedule) { s.Permanent = false },
 		func(s *model.Schedule) { s.Action = model.ActionDisable },
 		func(s *model.Schedule) { s.Start = instantAfterMinutes(-1) },
 	} {

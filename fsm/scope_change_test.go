@@ -107,7 +107,7 @@ func TestScope_DoesNotLimitComments(t *testing.T) {
 	id := n.openChangeAsUser("ann", dev, changeRequestCommand(fsm.SetEnabled{Key: "f"}))
 	stranger := n.createScopedToken("search", model.RoleAdmin, "owner:search")
 	n.requireDenied(stranger, changeTransition(dev, id, fsm.ChangeActionCancel))
-	n.mustApplyAs(stranger, fsm.TransitionChange{Scope: dev, ID: id, Move: fsm.ChangeActionComment, Comment: "why now?"})
+	n.mustApplyAs(stranger, fsm.TransitionChange{Scope: dev, ID: id, Action: fsm.ChangeActionComment, Comment: "why now?"})
 	events := n.changeRequest(dev, id).Events
 	require.Equal(t, "why now?", events[len(events)-1].Comment)
 }

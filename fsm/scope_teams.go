@@ -23,9 +23,9 @@ func affectsDependents(c Command) bool {
 	case StartRollout:
 		return true
 	case TransitionRollout:
-		return c.Move == model.RolloutActionRetry
+		return c.Action == model.RolloutActionRetry
 	case TransitionExperiment:
-		return c.Move == model.ExperimentStart || c.Move == model.ExperimentShip
+		return c.Action == model.ExperimentStart || c.Action == model.ExperimentShip
 	case PutRoute, DeleteRoute:
 		return false
 	}

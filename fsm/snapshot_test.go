@@ -200,8 +200,8 @@ func buildSampleLog(t *testing.T) *node {
 	n.createShopTenant()
 	n.mustApply(deleteShopTenant)
 	require.NoError(t, n.enqueueNotifications(fsm.EnqueueNotifications{
-		Next: 7, Notices: []fsm.AddressedNotification{
-			{To: []string{"releases"}, Notice: fsm.Notification{Kind: "flag.killed", At: 5, Revision: 6,
+		Next: 7, Notifications: []fsm.AddressedNotification{
+			{To: []string{"releases"}, Notification: fsm.Notification{Kind: "flag.killed", At: 5, Revision: 6,
 				Tenant: dev.Tenant, Environment: dev.Environment, Subject: "flag/search", Data: []byte(`{"count":1}`)}},
 		},
 	}).Err)

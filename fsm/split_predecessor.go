@@ -32,7 +32,7 @@ func predecessorSplit(stored *evaluator.Flag, overrides []model.Override, rollou
 // activeSchedule returns the schedule that is in effect on a default or rule, or else one that would be if it were not suspended, or nil.
 func activeSchedule(overrides []model.Override, rolloutTarget string) (active *model.Override) {
 	for i, x := range overrides {
-		if isActiveSchedule(x) && x.Seat == rolloutTarget && (active == nil || x.Effect != nil) {
+		if isActiveSchedule(x) && x.Controls == rolloutTarget && (active == nil || x.Effect != nil) {
 			active = &overrides[i]
 		}
 	}
@@ -75,8 +75,8 @@ func editPredecessor(written *evaluator.Split, stored *evaluator.Flag, overrides
 func inheritRanges(stateVersion int, f, old *evaluator.Flag, overrides []model.Override) *evaluator.Flag {
 	if stateVersion >= stateversion.ScheduledSplits {
 		for _, x := range overrides {
-			if written := splitAt(f, x.Seat); isActiveSchedule(x) && written != nil && old != nil {
-				old = model.WithServe(old, x.Seat, evaluator.Serve{Split: editPredecessor(written, old, overrides, x.Seat)})
+			if written := splitAt(f, x.Controls); isActiveSchedule(x) && written != nil && old != nil {
+				old = model.WithServe(old, x.Controls, evaluator.Serve{Split: editPredecessor(written, old, overrides, x.Controls)})
 			}
 		}
 	}

@@ -35,7 +35,7 @@ func TestWithoutErrorText_KeepsOnlyTextOfUsers(t *testing.T) {
 	change := func(status ChangeStatus, cause, message string) *Change {
 		validation := func() *Validation { return &Validation{Findings: []Finding{{Code: "drift", Message: message}}} }
 		return &Change{Status: status, Cause: cause, Promotion: &Promotion{Validation: validation()}, Events: []ChangeEvent{
-			{To: ChangeValidated, Comment: "again", Was: &ChangePrevious{Validation: validation()}}, {To: status, Comment: cause},
+			{To: ChangeValidated, Comment: "again", Previous: &ChangePrevious{Validation: validation()}}, {To: status, Comment: cause},
 		}}
 	}
 	failed := change(ChangeFailed, "an error", "a finding")

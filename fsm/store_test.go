@@ -76,7 +76,7 @@ func TestWait_EpochChangeReturnsRestored(t *testing.T) {
 		other := &node{t: t, store: fsm.NewStore(), now: startMillis, term: 1}
 		require.NoError(t,
 			other.apply(&fsm.Proposal{Actor: model.Actor{Kind: model.ActorSystem}, Command: other.encode(fsm.LeaderEstablished{
-				Term: 1, ServerID: "a", ClusterID: clusterID, Epoch: "another", LawLow: 1, LawHigh: 1})}).Err)
+				Term: 1, ServerID: "a", ClusterID: clusterID, Epoch: "another", OldestVersion: 1, NewestVersion: 1})}).Err)
 		n.mustApply(fsm.CreateTenant{Tenant: "acme"})
 		live, _ := n.store.Live("acme", "dev")
 		waited := make(chan error, 1)

@@ -19,12 +19,12 @@ const (
 
 // LeaderEstablished is the first entry of every leader. The very first one sets the cluster ID and the epoch.
 type LeaderEstablished struct {
-	Term      uint64 `json:"term"`
-	ServerID  string `json:"serverId"`
-	ClusterID string `json:"clusterId,omitempty"` // used only if the state has none
-	Epoch     string `json:"epoch,omitempty"`     // likewise
-	LawLow    int    `json:"lawLow"`              // oldest state version that the leader supports
-	LawHigh   int    `json:"lawHigh"`             // newest state version that the leader supports
+	Term          uint64 `json:"term"`
+	ServerID      string `json:"serverId"`
+	ClusterID     string `json:"clusterId,omitempty"` // used only if the state has none
+	Epoch         string `json:"epoch,omitempty"`     // likewise
+	OldestVersion int    `json:"lawLow"`              // oldest state version that the leader supports
+	NewestVersion int    `json:"lawHigh"`             // newest state version that the leader supports
 }
 
 var leaderEstablishedDescriptor = commandDescriptor{
@@ -45,10 +45,10 @@ func (LeaderEstablished) spansEnvironments() bool        { return true }
 // apply rejects a leader that does not support the active state version. For the first leader, it sets the cluster ID and the epoch.
 func (leader LeaderEstablished) apply(d *draft) error {
 	s := d.state
-	if s.version < leader.LawLow || s.version > leader.LawHigh {
+	if s.version < leader.OldestVersion || s.version > leader.NewestVersion {
 		return withDetail(&model.Error{Kind: model.KindInvalid, Op: leader.Verb()}, textf(
 			"server %s knows state versions %d to %d, but the cluster is at version %d; it cannot lead",
-			leader.ServerID, leader.LawLow, leader.LawHigh, s.version))
+			leader.ServerID, leader.OldestVersion, leader.NewestVersion, s.version))
 	}
 	if s.epoch == "" && (leader.Epoch == "" || leader.ClusterID == "") {
 		return withDetail(&model.Error{Kind: model.KindInvalid, Op: leader.Verb()}, "the first leader must name the cluster and the epoch")

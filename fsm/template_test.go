@@ -70,7 +70,7 @@ func TestTemplate_OneDefaultSurvivesASnapshot(t *testing.T) {
 
 func TestTemplate_RejectsFieldsOfASingleRollout(t *testing.T) {
 	p := planForFWithMetricFromStep(t, 0, `[{"setWeight":10}]`)
-	p.Environment, p.Seat = "dev", "rule:beta"
+	p.Environment, p.Controls = "dev", "rule:beta"
 	var fields []string
 	for _, problem := range (&model.PlanTemplate{Key: "k", Plan: p}).Check() {
 		fields = append(fields, problem.Field)

@@ -108,7 +108,7 @@ func TestOffboardMember_VoidsPendingApprovals(t *testing.T) {
 		gated := planForFlagF(t, `[{"approval":{"count":2}},{"setWeight":100},{"hold":{}}]`)
 		gated.Flag, gated.Target = "c", valueTarget(t, "2")
 		id := p.startRollout(gated)
-		approve := fsm.TransitionRollout{Scope: dev, ID: id, Move: model.RolloutActionApprove}
+		approve := fsm.TransitionRollout{Scope: dev, ID: id, Action: model.RolloutActionApprove}
 		p.mustApplyBy(approver, approve)
 
 		p.mustApply(offboardCommand("bob"))

@@ -183,7 +183,7 @@ const (
 // changeActionOf returns the action of a TransitionChange, and "" for other commands.
 func changeActionOf(c Command) ChangeAction {
 	move, _ := c.(TransitionChange)
-	return move.Move
+	return move.Action
 }
 
 // maxValidations limits how often a write is validated again because concurrent writes changed its schemas or values.

@@ -23,7 +23,7 @@ func putConfigCWithValueAndMax(t testing.TB, value, maximum int) fsm.Command {
 func scheduleConfigCValueCommand(t testing.TB, value string) fsm.PutSchedule {
 	return fsm.PutSchedule{
 		Scope: dev, Schedule: &model.Schedule{
-			Flag: "c", Action: model.ActionValue, Value: valueTarget(t, value).Value, Start: instantAfterMinutes(600), Land: true,
+			Flag: "c", Action: model.ActionValue, Value: valueTarget(t, value).Value, Start: instantAfterMinutes(600), Permanent: true,
 		},
 	}
 }
@@ -119,7 +119,7 @@ func TestValueSchema_CoversEveryWrite(t *testing.T) {
 			n.requireSchemaViolation(putConfigCWithValueAndMax(t, 30, 40), "/schema: rollout "+id+": must be at most 40, got 45")
 			n.transitionRollout(id, model.RolloutActionAbort)
 			n.mustValidateAndApply(putConfigCWithValueAndMax(t, 30, 40))
-			n.requireSchemaViolation(fsm.TransitionRollout{Scope: dev, ID: id, Move: model.RolloutActionRetry, Reason: "again"}, "got 45")
+			n.requireSchemaViolation(fsm.TransitionRollout{Scope: dev, ID: id, Action: model.RolloutActionRetry, Reason: "again"}, "got 45")
 		},
 		"tightening over a schedule": func(t *testing.T, n *node) {
 			id := model.ScheduleID(n.mustValidateAndApply(scheduleConfigCValueCommand(t, "45")), 1)
@@ -146,7 +146,7 @@ func TestValueSchema_CoversEveryWrite(t *testing.T) {
 			id := n.submitApprovedChange(putConfigCWithValueAndMax(t, 30, 40))
 			n.mustValidateAndApply(scheduleConfigCValueCommand(t, "45"))
 			n.requireSchemaViolation(changeTransition(dev, id, fsm.ChangeActionApply), "got 45")
-			n.requireSchemaViolation(fsm.TransitionChange{Scope: dev, ID: id, Move: fsm.ChangeActionSchedule, At: n.now + 1000}, "got 45")
+			n.requireSchemaViolation(fsm.TransitionChange{Scope: dev, ID: id, Action: fsm.ChangeActionSchedule, At: n.now + 1000}, "got 45")
 			after, err := n.store.State().AfterChange(n.devEnv(), id)
 			require.NoError(t, err)
 			require.ErrorContains(t, fsm.InvalidValues(n.devEnv(), after, valueschema.Compiler(t.Context())), "got 45")
@@ -186,14 +186,14 @@ func TestValueSchema_DueChangeAppliesOrFailsWithCause(t *testing.T) {
 		n := newNode(t)
 		n.mustValidateAndApply(putConfigCWithValueAndMax(t, 30, 50))
 		id := n.submitApprovedChange(putConfigCWithValueAndMax(t, 30, 40))
-		n.mustValidateAndApply(fsm.TransitionChange{Scope: dev, ID: id, Move: fsm.ChangeActionSchedule, At: n.now + 1000},
+		n.mustValidateAndApply(fsm.TransitionChange{Scope: dev, ID: id, Action: fsm.ChangeActionSchedule, At: n.now + 1000},
 			scheduleConfigCValueCommand(t, value))
 		n.now += 2000
 		require.Error(t, n.runDueChange(dev, id).Err, "without a verdict")
 		require.Equal(t, fsm.ChangeScheduled, n.changeRequest(dev, id).Status)
 		require.NoError(t, n.validateAndApply(&fsm.Proposal{
 			RequestID: "promotion/" + id + "/execute", Actor: model.Actor{Kind: model.ActorSystem, ID: "pilot"},
-			ControllerTerm: n.term, Command: n.encode(fsm.TransitionChange{Scope: dev, ID: id, Move: fsm.ChangeActionDue}),
+			ControllerTerm: n.term, Command: n.encode(fsm.TransitionChange{Scope: dev, ID: id, Action: fsm.ChangeActionDue}),
 		}))
 		require.Equal(t, status, n.changeRequest(dev, id).Status)
 		require.Equal(t, status == fsm.ChangeFailed, strings.Contains(n.changeRequest(dev, id).Cause, "at most 40, got 45"))
@@ -250,15 +250,15 @@ func TestValueSchema_NeverBlocksSafetyActions(t *testing.T) {
 	for _, end := range []func(id string) *fsm.Proposal{
 		func(id string) *fsm.Proposal { return n.controllerProposal(id, model.RolloutActionRollback, "") },
 		func(id string) *fsm.Proposal {
-			return n.proposalFromAnn(fsm.TransitionRollout{Scope: dev, ID: id, Move: model.RolloutActionAbort})
+			return n.proposalFromAnn(fsm.TransitionRollout{Scope: dev, ID: id, Action: model.RolloutActionAbort})
 		},
 		func(string) *fsm.Proposal { return n.proposalFromAnn(fsm.Kill{Scope: dev, Key: "c"}) },
 	} {
 		id := model.RolloutID(planForConfigCWithValue(t, "45").Name,
 			n.mustValidateAndApply(fsm.StartRollout{Scope: dev, Plan: planForConfigCWithValue(t, "45")}))
 		unblocked(n.controllerProposal(id, model.RolloutActionAdvance, ""))
-		unblocked(n.proposalFromAnn(fsm.TransitionRollout{Scope: dev, ID: id, Move: model.RolloutActionPause}))
-		unblocked(n.proposalFromAnn(fsm.TransitionRollout{Scope: dev, ID: id, Move: model.RolloutActionResume}))
+		unblocked(n.proposalFromAnn(fsm.TransitionRollout{Scope: dev, ID: id, Action: model.RolloutActionPause}))
+		unblocked(n.proposalFromAnn(fsm.TransitionRollout{Scope: dev, ID: id, Action: model.RolloutActionResume}))
 		unblocked(end(id))
 		requireConfigValue(t, n.devEnv().Snapshot(), "30")
 	}

@@ -48,7 +48,7 @@ func (s *State) CheckSupported(c Command) error {
 // use the state machine without a cluster.
 func BootstrapCommands(server, clusterID, epoch string) []Command {
 	return []Command{
-		LeaderEstablished{Term: 1, ServerID: server, ClusterID: clusterID, Epoch: epoch, LawLow: OldestStateVersion, LawHigh: StateVersion},
+		LeaderEstablished{Term: 1, ServerID: server, ClusterID: clusterID, Epoch: epoch, OldestVersion: OldestStateVersion, NewestVersion: StateVersion},
 		RaiseVersion{Version: StateVersion},
 	}
 }

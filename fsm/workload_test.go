@@ -150,7 +150,7 @@ func TestWorkload_CannotPassApprovalStep(t *testing.T) {
 	job := n.startWorkloadRun(deployBinding(model.RoleOperator), 1)
 	id := n.startRollout(planForFlagF(t, `[{"setWeight":10},{"hold":"1h"},{"approval":{}},{"setWeight":50},{"hold":"1h"}]`))
 	act := func(move model.RolloutAction) *fsm.Proposal {
-		return n.proposalFrom(job, fsm.TransitionRollout{Scope: dev, ID: id, Move: move, Reason: "release"})
+		return n.proposalFrom(job, fsm.TransitionRollout{Scope: dev, ID: id, Action: move, Reason: "release"})
 	}
 	n.requireProposalRejected(model.KindDenied, act(model.RolloutActionPromoteFull))
 	require.NoError(t, n.apply(act(model.RolloutActionPromote)).Err)
@@ -171,7 +171,7 @@ func TestWorkload_CannotOverrideApprovalGate(t *testing.T) {
 			n.putFlags(flagServingOff("f"))
 			job := n.startWorkloadRun(deployBinding(model.RoleOperator), 1)
 			id := n.startRollout(planForFlagF(t, `[{"gates":[{"name":"gate",`+gate+`}]},{"setWeight":50},{"hold":"1h"}]`))
-			err := n.apply(n.proposalFrom(job, fsm.TransitionRollout{Scope: dev, ID: id, Move: move, Reason: "release"})).Err
+			err := n.apply(n.proposalFrom(job, fsm.TransitionRollout{Scope: dev, ID: id, Action: move, Reason: "release"})).Err
 			require.Equal(t, allowed, err == nil, "%s, %s: %v", gate, move, err)
 		}
 	}

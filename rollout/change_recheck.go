@@ -80,7 +80,7 @@ func (s *session) recheckEnvironment(now time.Time, state *fsm.State, env *fsm.E
 	result.env = env
 	for c := range result.watcher.Outdated(s.ctx, state, env, now) {
 		recheck := fsm.TransitionChange{
-			Scope: model.Scope{Tenant: env.Tenant(), Environment: env.Key()}, ID: c.ID, Move: fsm.ChangeActionRecheck}
+			Scope: model.Scope{Tenant: env.Tenant(), Environment: env.Key()}, ID: c.ID, Action: fsm.ChangeActionRecheck}
 		if err := s.controller.propose(s.ctx, s.term, nil, recheck); err != nil {
 			result.env = nil
 			if !proposal.IsExpectedRejection(err) {

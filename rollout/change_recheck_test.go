@@ -23,7 +23,7 @@ func (w *world) approveLaunch(at time.Time) (id string) {
 }
 
 func (w *world) approveAsBob(id string) {
-	_, err := w.tryApplyAs(model.Actor{Kind: "user", ID: "bob"}, fsm.TransitionChange{Scope: dev, ID: id, Move: fsm.ChangeActionApprove},
+	_, err := w.tryApplyAs(model.Actor{Kind: "user", ID: "bob"}, fsm.TransitionChange{Scope: dev, ID: id, Action: fsm.ChangeActionApprove},
 		nil)
 	require.NoError(w.t, err)
 }
@@ -114,7 +114,7 @@ func TestScheduledChange_RunsAfterItLostItsApprovalsAtItsTime(t *testing.T) {
 		require.Equal(t, fsm.ChangePending, w.onlyChange().Status)
 
 		w.approveAsBob(id)
-		w.mustApply(fsm.TransitionChange{Scope: dev, ID: id, Move: fsm.ChangeActionSchedule, At: w.Now().Add(time.Minute).UnixMilli()})
+		w.mustApply(fsm.TransitionChange{Scope: dev, ID: id, Action: fsm.ChangeActionSchedule, At: w.Now().Add(time.Minute).UnixMilli()})
 		w.advanceTime(2 * time.Minute)
 		require.Equal(t, fsm.ChangeApplied, w.onlyChange().Status)
 	})

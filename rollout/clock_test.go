@@ -67,10 +67,10 @@ func TestHold_StateMachineRejectsEarlyAdvance(t *testing.T) {
 		w.advanceTime(30 * time.Second)
 		r := w.rollout(id)
 		d := rollout.Decide(time.Now().Add(time.Hour), r, rollout.Gates{}) // a controller whose clock is an hour ahead
-		require.Equal(t, model.RolloutActionAdvance, d.Move, "such a controller believes that the hold is served")
+		require.Equal(t, model.RolloutActionAdvance, d.Action, "such a controller believes that the hold is served")
 		revision := r.Revision
 		command, err := fsm.EncodeCommand(fsm.TransitionRollout{
-			Scope: dev, ID: id, Move: model.RolloutActionAdvance, Seq: r.Seq + 1, Rule: rolloutrule.Advance, Reason: "early",
+			Scope: dev, ID: id, Action: model.RolloutActionAdvance, Seq: r.Seq + 1, Rule: rolloutrule.Advance, Reason: "early",
 		})
 		require.NoError(t, err)
 		w.mu.Lock()

@@ -290,28 +290,28 @@ func (o *operator) transitionRandomRollout() {
 	action := pick(o.random, model.RolloutActionPause, model.RolloutActionResume, model.RolloutActionPromote,
 		model.RolloutActionPromoteFull, model.RolloutActionPromoteFull, model.RolloutActionAbort, model.RolloutActionRetry)
 	if r, ok := pickRecent(o.random, o.lastFrame().env.Rollouts()); ok {
-		o.send(fsm.TransitionRollout{Scope: dev, ID: r.ID, Move: action, Reason: "decided"}, nil, "rollout %s %s", action, r.ID)
+		o.send(fsm.TransitionRollout{Scope: dev, ID: r.ID, Action: action, Reason: "decided"}, nil, "rollout %s %s", action, r.ID)
 	}
 }
 
 // runExperiment starts an experiment, or acts on an earlier one.
 func (o *operator) runExperiment() {
 	c := fsm.TransitionExperiment{
-		Scope: dev, Move: pick(o.random, model.ExperimentPause, model.ExperimentResume,
+		Scope: dev, Action: pick(o.random, model.ExperimentPause, model.ExperimentResume,
 			model.ExperimentShip, model.ExperimentShip, model.ExperimentKeep),
 	}
 	f := o.flagDefinition(dev, o.pickFlagKey())
 	if x, ok := pickRecent(o.random, o.lastFrame().env.Experiments()); o.chance(65) && ok {
-		if c.Key = x.Key; c.Move == model.ExperimentShip {
+		if c.Key = x.Key; c.Action == model.ExperimentShip {
 			c.Variant = x.Arms[1].Variant
 		}
 	} else {
-		c.Key, c.Move = fmt.Sprint("test-", o.lastFrame().revision), model.ExperimentStart
+		c.Key, c.Action = fmt.Sprint("test-", o.lastFrame().revision), model.ExperimentStart
 		arms := []model.ExperimentArm{{Variant: f.Default.Variant, Weight: 50_000}, {Variant: otherVariant(f), Weight: 50_000}}
 		o.send(fsm.PutExperiment{Scope: dev, Plan: &model.ExperimentPlan{Key: c.Key, Flag: f.Key, Metric: "sales", Arms: arms}}, nil,
 			"experiment create %s --flag %s --variants %s,%s", c.Key, f.Key, arms[0].Variant, arms[1].Variant)
 	}
-	o.send(c, nil, "experiment %s %s", c.Move, strings.TrimSpace(c.Key+" "+c.Variant))
+	o.send(c, nil, "experiment %s %s", c.Action, strings.TrimSpace(c.Key+" "+c.Variant))
 }
 
 func (o *operator) addSchedule() {
@@ -330,7 +330,7 @@ func (o *operator) addSchedule() {
 	case 1:
 		s.Cron, s.Zone, s.End, options = "* * * * *", "UTC", instantIn(3*time.Minute), " --cron '* * * * *' --for 3m"
 	case 2, 3:
-		s.Land, options = true, " --permanent"
+		s.Permanent, options = true, " --permanent"
 	}
 	o.send(fsm.PutSchedule{Scope: dev, Schedule: s}, nil, "flag schedule %s %s --in %s%s", s.Flag,
 		strings.TrimSpace(string(s.Action)+" "+s.Variant), delay, options)
@@ -380,7 +380,7 @@ func (o *operator) overlapRequests() {
 	}
 	for _, id := range ids {
 		c, _ := o.lastFrame().env.Change(id)
-		o.send(fsm.TransitionChange{Scope: dev, ID: id, Move: fsm.ChangeActionApply}, nil, "change apply %s", changeName(c))
+		o.send(fsm.TransitionChange{Scope: dev, ID: id, Action: fsm.ChangeActionApply}, nil, "change apply %s", changeName(c))
 	}
 }
 
@@ -406,11 +406,11 @@ func changeName(c *fsm.Change) string { return fmt.Sprintf("ID-OF-REVISION-%d", 
 func (o *operator) applyOrSchedule(c *fsm.Change) {
 	o.approveAsTeams(c)
 	if delay := pick(o.random, 0, 0, 5*time.Second, 40*time.Second); delay > 0 {
-		o.send(fsm.TransitionChange{Scope: dev, ID: c.ID, Move: fsm.ChangeActionSchedule, At: time.Now().Add(delay).UnixMilli()}, nil,
+		o.send(fsm.TransitionChange{Scope: dev, ID: c.ID, Action: fsm.ChangeActionSchedule, At: time.Now().Add(delay).UnixMilli()}, nil,
 			"change schedule %s --in %s", changeName(c), delay)
 		return
 	}
-	o.send(fsm.TransitionChange{Scope: dev, ID: c.ID, Move: fsm.ChangeActionApply}, nil, "change apply %s", changeName(c))
+	o.send(fsm.TransitionChange{Scope: dev, ID: c.ID, Action: fsm.ChangeActionApply}, nil, "change apply %s", changeName(c))
 }
 
 // promote edits the source environment, and promotes one flag or everything.
@@ -424,7 +424,7 @@ func (o *operator) promote() {
 	}
 	f := o.sendWithRandomGuard(c, "promotion create --from %s%s", c.Source, options)
 	if change, ok := f.env.Opened(f.revision); ok {
-		o.send(fsm.TransitionChange{Scope: dev, ID: change.ID, Move: fsm.ChangeActionValidate}, nil,
+		o.send(fsm.TransitionChange{Scope: dev, ID: change.ID, Action: fsm.ChangeActionValidate}, nil,
 			"promotion validate %s", changeName(change))
 		o.applyOrSchedule(change)
 	}
@@ -435,7 +435,7 @@ func (o *operator) transitionChange() {
 	switch {
 	case !ok:
 	case o.chance(25):
-		o.send(fsm.TransitionChange{Scope: dev, ID: c.ID, Move: fsm.ChangeActionCancel}, nil, "change cancel %s", changeName(c))
+		o.send(fsm.TransitionChange{Scope: dev, ID: c.ID, Action: fsm.ChangeActionCancel}, nil, "change cancel %s", changeName(c))
 	default:
 		o.applyOrSchedule(c)
 	}
@@ -498,7 +498,7 @@ func (o *operator) rollBackPromotion() {
 	force := o.chance(50)
 	completed := slices.DeleteFunc(o.lastFrame().env.Changes(), func(c *fsm.Change) bool { return c.Status != fsm.ChangeCompleted })
 	if c, ok := pickRecent(o.random, completed); ok {
-		o.send(fsm.TransitionChange{Scope: dev, ID: c.ID, Move: fsm.ChangeActionRollback, Force: force}, nil,
+		o.send(fsm.TransitionChange{Scope: dev, ID: c.ID, Action: fsm.ChangeActionRollback, Force: force}, nil,
 			"promotion rollback %s --force=%t", changeName(c), force).undoesTo = c.Executed - 1
 	}
 }

@@ -136,7 +136,7 @@ func checkOnlyWritesChangeResults(tr *trace) error {
 		case fsm.EndGuard:
 			mayChange = tr.undoTarget(f) != nil
 		case fsm.TransitionChange:
-			mayChange = mayChange && (f.appliedChange() != nil || c.Move == fsm.ChangeActionRollback)
+			mayChange = mayChange && (f.appliedChange() != nil || c.Action == fsm.ChangeActionRollback)
 		}
 		if !mayChange && f.served != before.served {
 			return fmt.Errorf("%s at revision %d changed %s", f.command.Verb(), f.revision, before.served.changesTo(f.served))
@@ -176,7 +176,7 @@ func checkKillsLast(tr *trace) error {
 func checkRolloutEvidence(tr *trace) error {
 	for before, f := range tr.entries {
 		c, ok := f.command.(fsm.TransitionRollout)
-		if !ok || !f.automatic || c.Move == model.RolloutActionRollback || f.served == before.served {
+		if !ok || !f.automatic || c.Action == model.RolloutActionRollback || f.served == before.served {
 			continue
 		}
 		r, _ := f.env.Rollout(c.ID)
@@ -191,7 +191,7 @@ func checkRolloutEvidence(tr *trace) error {
 func checkFreezes(tr *trace) error {
 	for before, f := range tr.entries {
 		action, _ := f.command.(fsm.TransitionRollout)
-		if !f.automatic || f.served == before.served || f.endedGuard() != nil || action.Move == model.RolloutActionRollback {
+		if !f.automatic || f.served == before.served || f.endedGuard() != nil || action.Action == model.RolloutActionRollback {
 			continue
 		}
 		for i, key := range flagKeys {

@@ -38,7 +38,7 @@ func (o *operator) approveAsTeams(c *fsm.Change) {
 	for _, team := range teams {
 		if approver, ok := o.approvers[team]; ok && o.chance(75) {
 			o.actor = &approver
-			o.send(fsm.TransitionChange{Scope: dev, ID: c.ID, Move: fsm.ChangeActionApprove}, nil,
+			o.send(fsm.TransitionChange{Scope: dev, ID: c.ID, Action: fsm.ChangeActionApprove}, nil,
 				"change approve %s --as %s", changeName(c), team)
 			o.actor = nil
 		}
@@ -51,11 +51,11 @@ func (f *frame) isTeamEdit() bool {
 	case fsm.Kill:
 		return false
 	case fsm.TransitionRollout:
-		return c.Move == model.RolloutActionRetry
+		return c.Action == model.RolloutActionRetry
 	case fsm.TransitionExperiment:
-		return c.Move == model.ExperimentStart || c.Move == model.ExperimentShip
+		return c.Action == model.ExperimentStart || c.Action == model.ExperimentShip
 	case fsm.TransitionChange:
-		return c.Move != fsm.ChangeActionRollback
+		return c.Action != fsm.ChangeActionRollback
 	}
 	return !f.automatic
 }

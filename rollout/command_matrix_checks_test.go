@@ -111,9 +111,9 @@ func (row commandRow) checkPolicy(t *testing.T, f *matrixFixture, c fsm.Command,
 		require.NoError(t, err)
 		id := f.openChange(request)
 		assert.Equal(t, before, f.usersServed("new"), "opening the request serves nothing")
-		apply := fsm.TransitionChange{Scope: matrixEnv, ID: id, Move: fsm.ChangeActionApply}
+		apply := fsm.TransitionChange{Scope: matrixEnv, ID: id, Action: fsm.ChangeActionApply}
 		require.Equal(t, model.KindState, f.send(apply, ""), "it has no approval yet")
-		f.mustApply(fsm.TransitionChange{Scope: matrixEnv, ID: id, Move: fsm.ChangeActionApprove})
+		f.mustApply(fsm.TransitionChange{Scope: matrixEnv, ID: id, Action: fsm.ChangeActionApprove})
 		seq, _ := f.state().AuditHead()
 		f.mustApply(apply)
 		events := f.state().Audit(seq, 100)

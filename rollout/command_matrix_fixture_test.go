@@ -41,7 +41,7 @@ func (s subscription) Listeners(e *notify.Event) []string {
 // webhooksAfter returns the types of the messages that the audit events after seq cause for a subscription.
 func (f *matrixFixture) webhooksAfter(seq uint64, pattern subscription) (types []string) {
 	for _, n := range notify.After(f.state(), seq, pattern) {
-		types = append(types, n.Notice.Kind)
+		types = append(types, n.Notification.Kind)
 	}
 	return types
 }
@@ -157,7 +157,7 @@ func (f *matrixFixture) send(c fsm.Command, comment string) model.Kind {
 	} else if strings.HasPrefix(c.Verb(), "session.") || c.Verb() == "trigger.fire" {
 		p.Actor = f.holder
 	}
-	if action, ok := c.(fsm.TransitionChange); ok && action.Move == fsm.ChangeActionRecheck {
+	if action, ok := c.(fsm.TransitionChange); ok && action.Action == fsm.ChangeActionRecheck {
 		change, _ := f.env().Change(action.ID)
 		p.Verdict = &verdict.Change{Revision: index - 1, Hash: change.Hash, Uncovered: "its effect has grown"}
 	}

@@ -69,7 +69,7 @@ func commandMatrix() map[string]commandRow {
 				if i > 0 {
 					f.mustApply(c)
 				}
-				c = fsm.TransitionRollout{Scope: env, ID: id, Move: transition, Reason: "reason"}
+				c = fsm.TransitionRollout{Scope: env, ID: id, Action: transition, Reason: "reason"}
 				if transition == model.RolloutActionHold {
 					c.Pause = model.ReasonNoData
 				}
@@ -82,7 +82,7 @@ func commandMatrix() map[string]commandRow {
 	experiment := func(actions ...model.ExperimentAction) func(*matrixFixture) fsm.Command {
 		commands := []fsm.Command{draft}
 		for _, transition := range actions {
-			c := fsm.TransitionExperiment{Scope: env, Key: "x", Move: transition}
+			c := fsm.TransitionExperiment{Scope: env, Key: "x", Action: transition}
 			if transition == model.ExperimentShip {
 				c.Variant = "new"
 			}
@@ -104,9 +104,9 @@ func commandMatrix() map[string]commandRow {
 				if i > 0 {
 					f.mustApply(c)
 				}
-				c = fsm.TransitionChange{Scope: env, ID: id, Move: transition, Comment: "reason", At: f.now + 1000}
+				c = fsm.TransitionChange{Scope: env, ID: id, Action: transition, Comment: "reason", At: f.now + 1000}
 			}
-			if c.Move == fsm.ChangeActionDue {
+			if c.Action == fsm.ChangeActionDue {
 				f.now += 1000
 			}
 			return c
@@ -114,7 +114,7 @@ func commandMatrix() map[string]commandRow {
 	}
 	at := time.UnixMilli(matrixStart + 60_000).UTC().Format(model.InstantLayout)
 	putSchedule := fsm.PutSchedule{
-		Scope: env, Schedule: &model.Schedule{Flag: "f", Action: model.ActionValue, Variant: "new", Start: at, Land: true},
+		Scope: env, Schedule: &model.Schedule{Flag: "f", Action: model.ActionValue, Variant: "new", Start: at, Permanent: true},
 	}
 	schedule := func(then func(f *matrixFixture, id string) fsm.Command) func(*matrixFixture) fsm.Command {
 		return func(f *matrixFixture) fsm.Command {
@@ -304,8 +304,8 @@ func commandMatrix() map[string]commandRow {
 			plan.BlueGreen = &model.BlueGreen{Preview: model.Preview{Segments: []string{"s"}}, PreviewOnAbort: model.PreviewKeep}
 			f.mustApply(fsm.StartRollout{Scope: env, Plan: plan})
 			id := model.RolloutID(plan.Name, f.state().Index())
-			return after(fsm.TransitionRollout{Scope: env, ID: id, Move: model.RolloutActionAbort},
-				fsm.TransitionRollout{Scope: env, ID: id, Move: model.RolloutActionDismiss})(f)
+			return after(fsm.TransitionRollout{Scope: env, ID: id, Action: model.RolloutActionAbort},
+				fsm.TransitionRollout{Scope: env, ID: id, Action: model.RolloutActionDismiss})(f)
 		}, audit: "rollout.dismiss", webhook: "rollout.dismissed"},
 		"rollout.kill-all": {prepare: func(f *matrixFixture) fsm.Command {
 			f.startRollout(stepsWithManualHold)
@@ -319,10 +319,10 @@ func commandMatrix() map[string]commandRow {
 		},
 		"rollout.land": {prepare: func(f *matrixFixture) fsm.Command {
 			id := f.startRollout(`[{"setWeight":10},{"hold":"1m"}]`)
-			f.mustApply(fsm.TransitionRollout{Scope: env, ID: id, Move: model.RolloutActionAdvance})
+			f.mustApply(fsm.TransitionRollout{Scope: env, ID: id, Action: model.RolloutActionAdvance})
 			f.now += 60_000
 			f.mustApply(f.successfulMeasurement(id))
-			return fsm.TransitionRollout{Scope: env, ID: id, Move: model.RolloutActionComplete}
+			return fsm.TransitionRollout{Scope: env, ID: id, Action: model.RolloutActionComplete}
 		}, policy: appliesApprovedChange, frozen: frozen, killed: illegal,
 			apply: applyKeeps, audit: "rollout.land rollout.land", webhook: "rollout.step rollout.completed flag.changed"},
 		"rollout.rollback": {
@@ -465,7 +465,7 @@ func commandMatrix() map[string]commandRow {
 			return fsm.RequestReview{Scope: env, ID: f.openChange(openChange), Reviewers: []string{"bob"}}
 		}, audit: "change.request-review", webhook: "change.review_requested"},
 		"change.comment": {prepare: func(f *matrixFixture) fsm.Command {
-			return fsm.TransitionChange{Scope: env, ID: f.openChange(openChange), Move: fsm.ChangeActionComment, Comment: "why now?"}
+			return fsm.TransitionChange{Scope: env, ID: f.openChange(openChange), Action: fsm.ChangeActionComment, Comment: "why now?"}
 		}, audit: "change.comment", webhook: "change.commented"},
 		"change.approve": {prepare: change(openChange, approve), audit: "change.approve", webhook: "change.approved"},
 		"change.request-changes": {

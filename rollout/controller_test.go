@@ -412,7 +412,7 @@ func TestController_SurvivesDeletionOfEnvironmentDuringQuery(t *testing.T) {
 				qa := w.createQAEnvironment()
 				id := w.startRolloutIn(qa, canaryPlan)
 				w.advanceTime(time.Second)
-				w.mustApply(fsm.TransitionRollout{Scope: qa, ID: id, Move: model.RolloutActionAbort})
+				w.mustApply(fsm.TransitionRollout{Scope: qa, ID: id, Action: model.RolloutActionAbort})
 				w.deleteQAEnvironment()
 				if recreate {
 					w.createQAEnvironment()

@@ -19,9 +19,9 @@ type Gates struct {
 	Unconfirmed bool // this leader has not yet verified the stored verdicts of the step's gates
 }
 
-// Decision is the result of Decide. Move, the transition to propose, is empty if nothing is to be done before Wake.
+// Decision is the result of Decide. Action, the transition to propose, is empty if nothing is to be done before Wake.
 type Decision struct {
-	Move       model.RolloutAction
+	Action     model.RolloutAction
 	Pause      model.Reason // set with RolloutActionHold
 	Rule       string       // the decision rule that applied, D1 to D11; see Decide
 	Why        string       // human-readable reason
@@ -183,14 +183,14 @@ func (dec *decider) advance() Decision {
 	}
 	if dec.r.Step >= len(dec.r.Steps())-1 {
 		return Decision{
-			Move:       model.RolloutActionComplete,
+			Action:     model.RolloutActionComplete,
 			Rule:       rolloutrule.Complete,
 			Why:        "the last step is done: " + why,
 			Conditions: dec.conditions,
 		}
 	}
 	return Decision{
-		Move:       model.RolloutActionAdvance,
+		Action:     model.RolloutActionAdvance,
 		Rule:       rolloutrule.Advance,
 		Why:        fmt.Sprintf("step %d is done: %s", dec.r.Step, why),
 		Conditions: dec.conditions,

@@ -14,8 +14,8 @@ func (dec *decider) checkFailure() (Decision, bool) {
 	run, m := dec.findRun(model.RunFailed, model.RunError)
 	if run == nil && dec.suspectedOfBurn() {
 		return Decision{
-			Move: model.RolloutActionRollback,
-			Rule: rolloutrule.Failure,
+			Action: model.RolloutActionRollback,
+			Rule:   rolloutrule.Failure,
 			Why: "the error budget is burning since the last raise, and no metric can rule this rollout out as the cause: " +
 				dec.gates.Burn.Numbers,
 		}, true
@@ -25,12 +25,12 @@ func (dec *decider) checkFailure() (Decision, bool) {
 	}
 	why := dec.describeMetric(run, m)
 	if dec.r.Plan().OnFailure != model.OnPause {
-		return Decision{Move: model.RolloutActionRollback, Rule: rolloutrule.Failure, Why: why}, true
+		return Decision{Action: model.RolloutActionRollback, Rule: rolloutrule.Failure, Why: why}, true
 	}
 	if dec.r.WaitsFor(model.ReasonFailed) {
 		return Decision{Rule: rolloutrule.Failure, Why: why}, true
 	}
-	return Decision{Move: model.RolloutActionHold, Pause: model.ReasonFailed, Rule: rolloutrule.Failure, Why: why}, true
+	return Decision{Action: model.RolloutActionHold, Pause: model.ReasonFailed, Rule: rolloutrule.Failure, Why: why}, true
 }
 
 // suspectedOfBurn reports whether a burning error budget is attributed to this rollout: its weight increased within the burning window, and

@@ -279,7 +279,7 @@ func TestDecide_Rules(t *testing.T) {
 				c.state(r, &g)
 			}
 			d := rollout.Decide(time.UnixMilli(c.now), r, g)
-			assert.Equal(t, []any{c.rule, c.move, c.pause}, []any{d.Rule, d.Move, d.Pause}, d.Why)
+			assert.Equal(t, []any{c.rule, c.move, c.pause}, []any{d.Rule, d.Action, d.Pause}, d.Why)
 			assert.Regexp(t, c.why, d.Why)
 			assert.Equal(t, c.conditions, conditionNames(d))
 			if c.wake != 0 {
@@ -378,7 +378,7 @@ func TestDecide_DeadlineOfAnalysisStep(t *testing.T) {
 		`steps: [{setWeight: 10}, {analysis: {metrics: [{name: m, failureCondition: "result > 1", `+webSource+"}]}}]"))
 	r.Phase = model.PhaseProgressing
 	assert.Equal(t, rolloutrule.StepPending, rollout.Decide(time.UnixMilli(holdStart+600_000), r, rollout.Gates{}).Rule)
-	assert.Equal(t, model.RolloutActionStall, rollout.Decide(time.UnixMilli(holdStart+700_000), r, rollout.Gates{}).Move)
+	assert.Equal(t, model.RolloutActionStall, rollout.Decide(time.UnixMilli(holdStart+700_000), r, rollout.Gates{}).Action)
 }
 
 func TestDecide_DeadlineFollowsWaitForQueryWindow(t *testing.T) {
@@ -401,6 +401,6 @@ func TestDecide_WaitsForTwoScrapesAtStart(t *testing.T) {
 		addVerdicts(r, 0, r.Since+1, model.VerdictNoData)
 		addVerdicts(r, 0, r.Since+1+waited, model.VerdictNoData)
 		d := rollout.Decide(time.UnixMilli(r.Since+1+waited), r, rollout.Gates{Version: fsm.StateVersion})
-		require.Equal(t, want, d.Move, d.Why)
+		require.Equal(t, want, d.Action, d.Why)
 	}
 }

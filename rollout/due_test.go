@@ -26,7 +26,7 @@ var switchPlans = map[string]func(w *world, key string, enabled bool, at time.Ti
 		w.mustApply(switchSchedule(key, enabled, model.Schedule{Start: model.Instant(at.UnixMilli())}))
 	},
 	"permanent schedule": func(w *world, key string, enabled bool, at time.Time) {
-		w.mustApply(switchSchedule(key, enabled, model.Schedule{Start: model.Instant(at.UnixMilli()), Land: true}))
+		w.mustApply(switchSchedule(key, enabled, model.Schedule{Start: model.Instant(at.UnixMilli()), Permanent: true}))
 	},
 	"daily schedule": func(w *world, key string, enabled bool, at time.Time) {
 		w.mustApply(switchSchedule(key, enabled, model.Schedule{Cron: fmt.Sprintf("%d %d * * *", at.Minute(), at.Hour()), Zone: "UTC"}))

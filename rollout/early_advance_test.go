@@ -34,7 +34,7 @@ func TestEarlyAdvance_CompleteEvidenceShortensHold(t *testing.T) {
 			}
 		}
 		for _, x := range replayRollout(t, r, nil) {
-			require.Empty(t, x.Doubts)
+			require.Empty(t, x.Discrepancies)
 		}
 	})
 }

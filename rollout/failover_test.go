@@ -97,7 +97,7 @@ func TestController_DeposedLeaderIsFenced(t *testing.T) {
 		r := w.rollout(id)
 		revision := r.Revision
 		command, err := fsm.EncodeCommand(fsm.TransitionRollout{
-			Scope: dev, ID: id, Move: model.RolloutActionRollback, Seq: r.Seq + 1, Reason: "old news",
+			Scope: dev, ID: id, Action: model.RolloutActionRollback, Seq: r.Seq + 1, Reason: "old news",
 		})
 		require.NoError(t, err)
 		old := &fsm.Proposal{Actor: model.Actor{Kind: model.ActorSystem}, ControllerTerm: 1, ExpectedRevision: &revision, Command: command}

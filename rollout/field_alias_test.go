@@ -15,7 +15,7 @@ func TestParsePlan_AcceptsFieldAliases(t *testing.T) {
 	now, err := rollout.ParsePlan([]byte(plan + "controls: rule:beta\nrollbackWindow: {rollouts: 3}\n"))
 	require.NoError(t, err)
 	require.Equal(t, old, now)
-	require.Equal(t, "rule:beta", now.Seat)
+	require.Equal(t, "rule:beta", now.Controls)
 
 	for document, want := range map[string]string{
 		"controls: beta\n":                             `/controls: invalid flag part "beta": expected default or rule:ID`,

@@ -148,7 +148,7 @@ func TestGuard_ScheduledRequestHasBaseline(t *testing.T) {
 		require.NoError(t, err)
 		env, _ := w.store.State().Environment(dev.Tenant, dev.Environment)
 		w.mustApply(fsm.TransitionChange{
-			Scope: dev, ID: env.Changes()[0].ID, Move: fsm.ChangeActionSchedule, At: time.Now().Add(10 * time.Minute).UnixMilli(),
+			Scope: dev, ID: env.Changes()[0].ID, Action: fsm.ChangeActionSchedule, At: time.Now().Add(10 * time.Minute).UnixMilli(),
 		})
 		w.setMetricProvider(constantProvider(0.5))
 		w.advanceTime(6 * time.Minute)

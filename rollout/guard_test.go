@@ -375,7 +375,7 @@ func TestGuard_QueuesNothingWithoutSubscriber(t *testing.T) {
 		w.writeGuardedBy("errors")
 		w.advanceTime(2 * time.Second)
 		for _, c := range proposedCommands[fsm.EnqueueNotifications](w) {
-			assert.Empty(t, c.Notices)
+			assert.Empty(t, c.Notifications)
 		}
 	})
 }

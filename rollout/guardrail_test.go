@@ -31,14 +31,14 @@ func TestGuardrail_NotifiesAndPausesOnce(t *testing.T) {
 							{Variant: "on", Weight: 50_000},
 						}},
 				})
-				w.mustApply(fsm.TransitionExperiment{Scope: dev, Key: "x", Move: model.ExperimentStart})
+				w.mustApply(fsm.TransitionExperiment{Scope: dev, Key: "x", Action: model.ExperimentStart})
 				w.advanceTime(2 * time.Second)
 				require.Equal(t, []string{"Experiment `x` tests flag `button`."}, c.newestNotification(t, "experiment.started").Notes)
 				earlier, _ := c.receivedKindsAndDuplicates()
 				record := func(metric string, seq uint64, worse bool) (notifications []string) {
 					w.mustApplyAsSystem(fsm.RecordOutcomes{
 						Scope: dev, Experiment: "x", Round: 1, Blocks: []model.OutcomeBlock{{Metric: metric, Seq: seq,
-							Arms:     []model.OutcomeCount{{People: 50}, {People: 50}},
+							Arms:     []model.OutcomeCount{{Users: 50}, {Users: 50}},
 							Verdicts: []model.OutcomeVerdict{{Arm: 1, Worse: worse}}}},
 					})
 					w.advanceTime(2 * time.Second)
@@ -82,13 +82,13 @@ func TestShipNotifications_NameEveryBlocker(t *testing.T) {
 				Scope: dev, Plan: &model.ExperimentPlan{Key: "x", Flag: "button", Metric: "sales", Guardrails: keys[1:],
 					Arms: []model.ExperimentArm{{Variant: "off", Weight: 50_000}, {Variant: "on", Weight: 50_000}}},
 			})
-			w.mustApply(fsm.TransitionExperiment{Scope: dev, Key: "x", Move: model.ExperimentStart})
+			w.mustApply(fsm.TransitionExperiment{Scope: dev, Key: "x", Action: model.ExperimentStart})
 			w.mustApplyAsSystem(fsm.RecordOutcomes{
 				Scope: dev, Experiment: "x", Round: 1, Blocks: []model.OutcomeBlock{{Metric: "sales", Seq: 1,
-					Arms: []model.OutcomeCount{{People: 500, Events: 50}, {People: 500, Events: 150}}}},
+					Arms: []model.OutcomeCount{{Users: 500, Events: 50}, {Users: 500, Events: 150}}}},
 			})
 			w.advanceTime(2 * time.Second)
-			ship := fsm.TransitionExperiment{Scope: dev, Key: "x", Move: model.ExperimentShip, Variant: "on", Reason: "it sells"}
+			ship := fsm.TransitionExperiment{Scope: dev, Key: "x", Action: model.ExperimentShip, Variant: "on", Reason: "it sells"}
 			want := `"experiment.shipped","subject":"experiment/x","reason":"it sells; `
 			if through == "a direct write" {
 				w.mustApply(ship)

@@ -250,7 +250,7 @@ func (w *world) startRollout(yaml string) string {
 }
 
 func (w *world) transitionRollout(id string, m model.RolloutAction) {
-	w.mustApply(fsm.TransitionRollout{Scope: dev, ID: id, Move: m, Reason: "told to"})
+	w.mustApply(fsm.TransitionRollout{Scope: dev, ID: id, Action: m, Reason: "told to"})
 }
 
 func (w *world) rollout(id string) *model.Rollout {

@@ -18,7 +18,7 @@ func (s *session) withholdDuringCrashes(
 	subject := func(application string) reasons.Subject { return reasons.CrashSubject(safetext.Clip(application)) }
 	wasReported := func(application string) bool {
 		return hasEventInAttempt(r, func(e model.Event) bool {
-			return e.Move == model.RolloutActionAlarm && subject(application).Matches(e)
+			return e.Action == model.RolloutActionAlarm && subject(application).Matches(e)
 		})
 	}
 	application := requesthealth.CrashingApplication(e.Crashes, wasReported)

@@ -28,13 +28,13 @@ func measureOutcomes(r *model.Rollout, spec *model.Metric, now time.Time) model.
 	if spec.NoData == model.NoDataPass || spec.NoData == "" && pageerrors.Is(spec) { // only pages that report errors have users
 		w = w.ExpectingNoEvents()
 	}
-	out := model.Measurement{Verdict: model.VerdictUndecided, Detail: safetext.Sanitize(w.Words, maxOutcomesDetail)}
+	out := model.Measurement{Verdict: model.VerdictUndecided, Detail: safetext.Sanitize(w.Summary, maxOutcomesDetail)}
 	if w.ExposureMismatch {
 		out.Verdict = model.VerdictNoData
 		return out
 	}
 	if w.NoData {
-		out.Verdict, _ = noDataVerdict(spec, w.Words)
+		out.Verdict, _ = noDataVerdict(spec, w.Summary)
 		return out
 	}
 	if w.Enough {

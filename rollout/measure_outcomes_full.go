@@ -32,27 +32,27 @@ func outcomesReference(r *model.Rollout, spec *model.Metric) string {
 		return ""
 	}
 	stable := r.AtWeight.Metrics[comparedIndex(r, spec)].Arms[0]
-	if stable.People < sequential.MinUsers {
+	if stable.Users < sequential.MinUsers {
 		return ""
 	}
-	return fmt.Sprintf(outcomesReferenceFormat, spec.Outcomes.Metric, stable.Events, stable.People)
+	return fmt.Sprintf(outcomesReferenceFormat, spec.Outcomes.Metric, stable.Events, stable.Users)
 }
 
 // totalsAcrossWeights returns the newest totals of the stable variant that have enough users, and those of the candidate at 100 %. Without
 // a reference, both hold only the users who were first exposed at that weight, because returning users may have another rate.
 func totalsAcrossWeights(r *model.Rollout, spec *model.Metric) (totals sequential.Stratum) {
 	rateOf := func(c model.OutcomeCount) model.OutcomeCount {
-		return model.OutcomeCount{People: c.People, Events: c.Events}
+		return model.OutcomeCount{Users: c.Users, Events: c.Events}
 	}
 	at, key := comparedIndex(r, spec), ""
-	_, err := fmt.Sscanf(r.Reference(spec.Name), outcomesReferenceFormat, &key, &totals.Control.Events, &totals.Control.People)
+	_, err := fmt.Sscanf(r.Reference(spec.Name), outcomesReferenceFormat, &key, &totals.Control.Events, &totals.Control.Users)
 	if err == nil && key == spec.Outcomes.Metric {
 		totals.Treatment = rateOf(r.AtWeight.Metrics[at].Arms[1])
 		return totals
 	}
 	m := &r.Compared[at]
 	for _, arms := range slices.Backward(m.Strata) {
-		if arms[0].People >= sequential.MinUsers && r.RoundOf(m.Until) == len(r.Rounds)-1 {
+		if arms[0].Users >= sequential.MinUsers && r.RoundOf(m.Until) == len(r.Rounds)-1 {
 			return sequential.Stratum{Control: rateOf(arms[0]), Treatment: rateOf(m.Arms[1])}
 		}
 	}
@@ -71,7 +71,7 @@ func compareWithLastStable(r *model.Rollout, spec *model.Metric, now time.Time, 
 		}
 		return
 	}
-	out.Stable = strconv.FormatFloat(float64(totals.Control.Events)/float64(totals.Control.People), 'g', 4, 64)
+	out.Stable = strconv.FormatFloat(float64(totals.Control.Events)/float64(totals.Control.Users), 'g', 4, 64)
 	if ratio := result.Ratio(); result.Worse && (ratio.Low > worsenedFactor || ratio.High < 1.0/worsenedFactor) {
 		out.Verdict, out.Detail = model.VerdictInconclusive, rolloutrule.WorsenedPrefix+out.Detail
 		if hasLimit && now.UnixMilli() < r.HoldEnd {

@@ -129,8 +129,8 @@ func TestGuardedRollout_CompletesWithoutHarm(t *testing.T) {
 			map[string]float64{"off": 0.02, "on": 0.02}, time.Hour)
 		require.Equal(t, model.PhaseCompleted, r.Phase, r.Cause)
 		require.GreaterOrEqual(t, r.EndedAt-r.CreatedAt, (30 * time.Minute).Milliseconds())
-		require.Positive(t, r.Rounds[2].People[1])
-		require.Zero(t, r.Rounds[2].People[0], "no control group is left")
+		require.Positive(t, r.Rounds[2].Users[1])
+		require.Zero(t, r.Rounds[2].Users[0], "no control group is left")
 	})
 }
 
@@ -170,7 +170,7 @@ func TestGuardedRollout_HoldCoversMetricWindow(t *testing.T) {
 		require.Equal(t, model.Percent(10_000), s.sendUsersPerSecondWithErrorRates(id, 1, errors, time.Hour).Weight)
 		r := s.sendUsersPerSecondWithErrorRates(id, 1, errors, 30*time.Minute)
 		require.Equal(t, model.Percent(50_000), r.Weight, r.Cause)
-		require.GreaterOrEqual(t, r.Rounds[0].People[1], int64(20))
+		require.GreaterOrEqual(t, r.Rounds[0].Users[1], int64(20))
 	})
 }
 

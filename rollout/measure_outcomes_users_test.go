@@ -25,7 +25,7 @@ func unexposedRollout(p *model.Plan) *model.Rollout {
 	r := holdingRollout(p)
 	r.Comparison = model.Comparison{
 		Compared: counts(), StartVersion: fsm.StateVersion, AtWeight: &model.WeightOutcomes{Metrics: counts()},
-		Rounds: []model.ExperimentRound{{At: holdStart, Shares: []model.Percent{90_000, 10_000}, People: []int64{0, 0}}},
+		Rounds: []model.ExperimentRound{{At: holdStart, Shares: []model.Percent{90_000, 10_000}, Users: []int64{0, 0}}},
 	}
 	return r
 }
@@ -113,7 +113,7 @@ func TestMeasure_OutcomesWithEnoughUsers(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			r := unexposedRollout(mustParsePlan(t, fmt.Sprintf(outcomePlanFormat, c.fields, "")))
-			arms := []model.OutcomeCount{{People: 900, Events: 9 * c.events}, {People: 100, Events: c.events}}
+			arms := []model.OutcomeCount{{Users: 900, Events: 9 * c.events}, {Users: 100, Events: c.events}}
 			r.Weight, r.Compared[0].Arms, r.AtWeight.Metrics[0].Arms, r.Compared[0].Accepted = c.weight, arms, arms, c.events > 0
 			got := measureFirstMetric(t, rollout.Sources{}, r).Measurement
 			assert.Equal(t, []any{c.want, c.value, c.stable}, []any{got.Verdict, got.Value, got.Stable}, got.Detail)

@@ -24,7 +24,7 @@ func requireReplays(t *testing.T, r *model.Rollout) {
 		history = append(history, &r.History()[i])
 	}
 	for _, again := range rollout.Replay(r.Plan(), nil, history) {
-		require.Empty(t, again.Doubts)
+		require.Empty(t, again.Discrepancies)
 	}
 }
 

@@ -76,8 +76,8 @@ func (c *pageCheck) harmfulTotals() (sum sequential.Stratum, found bool) {
 	for _, m := range []*model.MetricOutcomes{&c.atWeight, &c.r.Compared[comparedIndex(c.r, c.spec)]} {
 		if d := m.Decision(model.OutcomeVerdict{Arm: 1, Worse: true}); d != nil {
 			for _, s := range sequential.Strata(d.Strata, d.Arms, 1) {
-				sum.Control.People, sum.Control.Events = sum.Control.People+s.Control.People, sum.Control.Events+s.Control.Events
-				sum.Treatment.People, sum.Treatment.Events = sum.Treatment.People+s.Treatment.People, sum.Treatment.Events+s.Treatment.Events
+				sum.Control.Users, sum.Control.Events = sum.Control.Users+s.Control.Users, sum.Control.Events+s.Control.Events
+				sum.Treatment.Users, sum.Treatment.Events = sum.Treatment.Users+s.Treatment.Users, sum.Treatment.Events+s.Treatment.Events
 			}
 			return sum, true
 		}
@@ -90,11 +90,11 @@ func (c *pageCheck) waitReason() requesthealth.Reason {
 	switch {
 	case c.r.Weight == model.All || c.r.Weight == 0:
 		return ""
-	case c.timeAtWeight >= noPagesPeriod && c.totals.Control.People+c.totals.Treatment.People == 0:
+	case c.timeAtWeight >= noPagesPeriod && c.totals.Control.Users+c.totals.Treatment.Users == 0:
 		return noPages
 	case c.timeAtWeight < pageerrors.Patience:
 		return ""
-	case min(c.totals.Control.People, c.totals.Treatment.People) < sequential.MinUsers:
+	case min(c.totals.Control.Users, c.totals.Treatment.Users) < sequential.MinUsers:
 		return smallSite
 	}
 	return highPageRate
@@ -102,7 +102,7 @@ func (c *pageCheck) waitReason() requesthealth.Reason {
 
 func (c *pageCheck) describeWait() string {
 	text := c.describeRates(c.totals)
-	if c.totals.Control.People+c.totals.Treatment.People == 0 {
+	if c.totals.Control.Users+c.totals.Treatment.Users == 0 {
 		text = "No users are counted yet. A user counts about 3 min after a page with reportErrors has read the flag"
 	}
 	if missing, ok := c.test.MissingUsers(c.totals, c.r.Weight); ok {
@@ -146,8 +146,8 @@ func (c *pageCheck) adviseHigherWeight(detail string) string {
 // describeRates returns a sentence such as "100 % of users with on had a page error (21 of 21), against 3 % with off (6 of 200)".
 func (c *pageCheck) describeRates(s sequential.Stratum) string {
 	return fmt.Sprintf("%s of users with %s had a page error (%d of %d), against %s with %s (%d of %d)",
-		formatPercentage(s.Treatment), c.r.Candidate, s.Treatment.Events, s.Treatment.People,
-		formatPercentage(s.Control), c.r.Stable, s.Control.Events, s.Control.People)
+		formatPercentage(s.Treatment), c.r.Candidate, s.Treatment.Events, s.Treatment.Users,
+		formatPercentage(s.Control), c.r.Stable, s.Control.Events, s.Control.Users)
 }
 
 func (c *pageCheck) table(s sequential.Stratum, caption string, verdict model.Verdict) string {
@@ -162,7 +162,7 @@ func (c *pageCheck) table(s sequential.Stratum, caption string, verdict model.Ve
 	t.Rows = []metrictable.Row{
 		{
 			ID: "users", Label: "Users", Deciding: verdict == model.VerdictUndecided,
-			Candidate: strconv.FormatInt(s.Treatment.People, 10), Stable: strconv.FormatInt(s.Control.People, 10),
+			Candidate: strconv.FormatInt(s.Treatment.Users, 10), Stable: strconv.FormatInt(s.Control.Users, 10),
 		},
 		{
 			ID: "errors", Label: "With a page error", Deciding: verdict == model.VerdictFailed,
@@ -172,7 +172,7 @@ func (c *pageCheck) table(s sequential.Stratum, caption string, verdict model.Ve
 	return t.Encode()
 }
 
-func errorRateOf(c model.OutcomeCount) float64 { return float64(c.Events) / float64(max(c.People, 1)) }
+func errorRateOf(c model.OutcomeCount) float64 { return float64(c.Events) / float64(max(c.Users, 1)) }
 
 func formatRate(c model.OutcomeCount) string { return strconv.FormatFloat(errorRateOf(c), 'g', 4, 64) }
 

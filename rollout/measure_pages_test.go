@@ -83,7 +83,7 @@ func TestPageErrors_DecidesSmallSitesAfterADay_Long(t *testing.T) {
 				require.Contains(t, sentence.Rollout(r, sentence.Hindrances{}), c.advice)
 				var warnings []string
 				for _, e := range r.History() {
-					if e.Move == model.RolloutActionWarn {
+					if e.Action == model.RolloutActionWarn {
 						warnings = append(warnings, e.Why)
 					}
 				}

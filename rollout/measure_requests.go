@@ -26,7 +26,7 @@ func (s *session) readRequestHealth(at objectKey, r *model.Rollout) requesthealt
 	}
 	began := r.CreatedAt
 	for _, e := range r.History() {
-		if e.Move == model.RolloutActionRetry {
+		if e.Action == model.RolloutActionRetry {
 			began = e.At
 		}
 	}

@@ -28,7 +28,7 @@ type previousAttempt struct {
 func attemptStart(r *model.Rollout) int64 {
 	began := r.CreatedAt
 	for _, e := range r.History() {
-		if e.Move == model.RolloutActionRetry {
+		if e.Action == model.RolloutActionRetry {
 			began = e.At
 		}
 	}

@@ -72,7 +72,7 @@ func TestRetry_IgnoresErrorsOfPreviousAttempt(t *testing.T) {
 				if !c.stillBad {
 					w.setMetricProvider(windowedProvider(time.Now()))
 				}
-				w.mustApply(fsm.TransitionRollout{Scope: dev, ID: id, Move: model.RolloutActionRetry})
+				w.mustApply(fsm.TransitionRollout{Scope: dev, ID: id, Action: model.RolloutActionRetry})
 				w.advanceTime(min(c.within, 3*time.Minute))
 				if c.waits {
 					require.Regexp(t,
@@ -169,7 +169,7 @@ func TestRetry_NamesRolloutThatRanSincePreviousAttempt(t *testing.T) {
 		w.advanceTime(10 * time.Minute)
 		second := w.startRollout(canaryPlan)
 		w.advanceTime(5 * time.Second)
-		w.mustApply(fsm.TransitionRollout{Scope: dev, ID: first, Move: model.RolloutActionRetry})
+		w.mustApply(fsm.TransitionRollout{Scope: dev, ID: first, Action: model.RolloutActionRetry})
 		w.advanceTime(5 * time.Second)
 		require.Contains(t, w.rollout(first).LastRun(model.RunBackground).Metrics[0].Newest().Detail, "errors of rollout "+second)
 	})

@@ -50,7 +50,7 @@ func TestNotifier_DescribesAndLinksRollouts(t *testing.T) {
 		w.advanceTime(2 * time.Second)
 		require.Regexp(t, `^Next: \d+ % after a hold of \d+ \w+, `, sentence.Rollout(w.rollout(id), sentence.Hindrances{}))
 		require.Regexp(t, `^Next: \d+ %, after the freeze\.$`, sentence.Rollout(w.rollout(id), sentence.Hindrances{Frozen: true}))
-		w.mustApply(fsm.TransitionRollout{Scope: dev, ID: id, Move: model.RolloutActionPause, Reason: "lunch"})
+		w.mustApply(fsm.TransitionRollout{Scope: dev, ID: id, Action: model.RolloutActionPause, Reason: "lunch"})
 		w.advanceTime(2 * time.Second)
 		require.Contains(t, c.newestNotification(t, "rollout.paused").Summary, " paused the rollout: “lunch”")
 		w.transitionRollout(id, model.RolloutActionResume)
@@ -183,7 +183,7 @@ func TestNotifier_AddsSummaryToStoredDataWhileRolloutExists(t *testing.T) {
 		withReceiver(t, func(w *world, b *fakeReceiver) {
 			w.whileStopped(func() {
 				qa := w.createQAEnvironment()
-				w.mustApply(fsm.TransitionRollout{Scope: qa, ID: w.startRolloutIn(qa, notifyingPlan), Move: model.RolloutActionAbort})
+				w.mustApply(fsm.TransitionRollout{Scope: qa, ID: w.startRolloutIn(qa, notifyingPlan), Action: model.RolloutActionAbort})
 				if deleted {
 					w.deleteQAEnvironment()
 				}
@@ -201,9 +201,9 @@ func TestNotifier_AddsSummaryToStoredDataWhileRolloutExists(t *testing.T) {
 func TestNotifier_DeliversUnreadableDataWithoutSummary(t *testing.T) {
 	withReceiver(t, func(w *world, b *fakeReceiver) {
 		w.writeGuardedBy("errors")
-		command, err := fsm.EncodeCommand(fsm.EnqueueNotifications{Next: 1, Notices: []fsm.AddressedNotification{{
+		command, err := fsm.EncodeCommand(fsm.EnqueueNotifications{Next: 1, Notifications: []fsm.AddressedNotification{{
 			To: []string{"releases"},
-			Notice: fsm.Notification{
+			Notification: fsm.Notification{
 				Kind: "guard.started", Tenant: dev.Tenant, Environment: dev.Environment, Subject: "guard/" + w.guards()[0].ID,
 				Data: []byte(`{"status":5}`),
 			},

@@ -127,14 +127,14 @@ func TestTargets_FilterByOwner(t *testing.T) {
 		expect("a segment", "", "segment.created segment.changed segment.deleted")
 
 		w.mustApply(fsm.OpenChange{Scope: dev, Title: "t", Commands: []fsm.Command{ownedFlagCommand(t, "new", "b")}})
-		w.mustApply(fsm.TransitionChange{Scope: dev, ID: lastChange("dev"), Move: fsm.ChangeActionCancel})
+		w.mustApply(fsm.TransitionChange{Scope: dev, ID: lastChange("dev"), Action: fsm.ChangeActionCancel})
 		w.mustApply(fsm.OpenChange{Scope: dev, Title: "t", Commands: []fsm.Command{fsm.SetEnabled{Scope: dev, Key: "f"}}})
 		expect("change requests", "change.opened", "change.opened change.cancelled")
 
 		staging := dev
 		staging.Environment = "staging"
 		w.mustApply(fsm.OpenPromotion{Scope: staging, Source: "dev", Type: fsm.PromotionSelective, FlagIDs: []string{"g"}})
-		w.mustApply(fsm.TransitionChange{Scope: staging, ID: lastChange("staging"), Move: fsm.ChangeActionCancel})
+		w.mustApply(fsm.TransitionChange{Scope: staging, ID: lastChange("staging"), Action: fsm.ChangeActionCancel})
 		expect("a promotion", "", "promotion.opened promotion.cancelled")
 
 		w.mustApply(fsm.Kill{Scope: dev, Key: "free", Reason: "errors"})
@@ -408,7 +408,7 @@ func TestTargets_ShareIdenticalNotificationInLog(t *testing.T) {
 		w.advanceTime(3 * time.Second)
 		var receivers [][]string
 		for _, c := range proposedCommands[fsm.EnqueueNotifications](w) {
-			for _, n := range c.Notices {
+			for _, n := range c.Notifications {
 				receivers = append(receivers, n.To)
 			}
 		}
@@ -468,9 +468,9 @@ func TestTargets_NotificationAboveEntrySizeIsShortened(t *testing.T) {
 				Key: key, Flag: key, Metric: metrics[0], Guardrails: metrics[1:],
 				Arms: []model.ExperimentArm{{Variant: "off", Weight: 50_000}, {Variant: "on", Weight: 50_000}},
 			}})
-			w.mustApply(fsm.TransitionExperiment{Scope: dev, Key: key, Move: model.ExperimentStart})
+			w.mustApply(fsm.TransitionExperiment{Scope: dev, Key: key, Action: model.ExperimentStart})
 			ship.Commands = append(ship.Commands,
-				fsm.TransitionExperiment{Scope: dev, Key: key, Move: model.ExperimentShip, Variant: "on", Reason: "deadline"})
+				fsm.TransitionExperiment{Scope: dev, Key: key, Action: model.ExperimentShip, Variant: "on", Reason: "deadline"})
 		}
 		w.addSlackTargetWithBehavior("default/all", "ok", fsm.NotificationSettings{Events: []string{"experiment.*", "flag.killed"}})
 		w.addSlackTargetWithBehavior("default/flags", "ok", fsm.NotificationSettings{Events: []string{"flag.killed"}})

@@ -29,7 +29,7 @@ func TestNotifier_EventTypesOfWrites(t *testing.T) {
 	schedule := func(land bool) func(*world) {
 		return func(w *world) {
 			w.mustApply(fsm.PutSchedule{
-				Scope: dev, Schedule: &model.Schedule{Flag: "f", Action: model.ActionDisable, Start: instantIn(time.Second), Land: land},
+				Scope: dev, Schedule: &model.Schedule{Flag: "f", Action: model.ActionDisable, Start: instantIn(time.Second), Permanent: land},
 			})
 		}
 	}
@@ -121,14 +121,14 @@ func TestNotifier_DescribesExperimentAndRequestToShipIt(t *testing.T) {
 			Arms:   []model.ExperimentArm{{Variant: "off", Weight: 50_000}, {Variant: "on", Weight: 50_000}},
 		}})
 		w.advanceTime(2 * time.Second)
-		w.mustApply(fsm.TransitionExperiment{Scope: dev, Key: "x", Move: model.ExperimentStart})
+		w.mustApply(fsm.TransitionExperiment{Scope: dev, Key: "x", Action: model.ExperimentStart})
 		w.advanceTime(2 * time.Second)
-		w.mustApply(fsm.TransitionExperiment{Scope: dev, Key: "x", Move: model.ExperimentPause})
+		w.mustApply(fsm.TransitionExperiment{Scope: dev, Key: "x", Action: model.ExperimentPause})
 		w.mustApply(fsm.OpenChange{Scope: dev, Title: "ship", Commands: []fsm.Command{
-			fsm.TransitionExperiment{Scope: dev, Key: "x", Move: model.ExperimentShip, Variant: "on", Reason: "it sells"},
+			fsm.TransitionExperiment{Scope: dev, Key: "x", Action: model.ExperimentShip, Variant: "on", Reason: "it sells"},
 		}})
 		w.advanceTime(2 * time.Second)
-		w.mustApply(fsm.TransitionChange{Scope: dev, ID: w.devEnvironment().Changes()[0].ID, Move: fsm.ChangeActionCancel})
+		w.mustApply(fsm.TransitionChange{Scope: dev, ID: w.devEnvironment().Changes()[0].ID, Action: fsm.ChangeActionCancel})
 		w.advanceTime(2 * time.Second)
 
 		for kind, end := range map[string]string{"created": `\.$`, "started": `\.$`, "paused": `: .+\.$`} {

@@ -88,7 +88,7 @@ func TestNotifier_ReportsWhatARequestStillNeeds(t *testing.T) {
 		id := env.Changes()[0].ID
 		approveAs := func(name string) {
 			_, err := w.tryApplyAs(model.Actor{Kind: "user", ID: name},
-				fsm.TransitionChange{Scope: dev, ID: id, Move: fsm.ChangeActionApprove}, nil)
+				fsm.TransitionChange{Scope: dev, ID: id, Action: fsm.ChangeActionApprove}, nil)
 			require.NoError(t, err)
 			w.advanceTime(2 * time.Second)
 		}
@@ -118,14 +118,14 @@ func TestNotifier_StatesEffectOfRequestedRollback(t *testing.T) {
 		w.mustApply(fsm.OpenPromotion{Scope: dev, Source: promotionSource.Environment, Type: fsm.PromotionFull})
 		env, _ := w.store.State().Environment(dev.Tenant, dev.Environment)
 		id := env.Changes()[0].ID
-		w.mustApply(fsm.TransitionChange{Scope: dev, ID: id, Move: fsm.ChangeActionValidate})
-		w.mustApply(fsm.TransitionChange{Scope: dev, ID: id, Move: fsm.ChangeActionApply})
+		w.mustApply(fsm.TransitionChange{Scope: dev, ID: id, Action: fsm.ChangeActionValidate})
+		w.mustApply(fsm.TransitionChange{Scope: dev, ID: id, Action: fsm.ChangeActionApply})
 		w.mustApply(fsm.SetPolicy{Scope: dev, Policy: model.Policy{RequiredApprovals: new(1)}})
 		const tokenID = "000000000001"
 		w.mustApply(fsm.CreateToken{ID: tokenID, Digest: model.RecordHash([]byte("ed")),
 			Grant: model.Grant{Tenant: dev.Tenant, Kind: model.TokenAdmin, Owner: "ed", Role: model.RoleEditor}})
 		token, _ := w.store.State().Token(tokenID)
-		_, err := w.tryApplyAs(token.Actor("", ""), fsm.TransitionChange{Scope: dev, ID: id, Move: fsm.ChangeActionRollback}, nil)
+		_, err := w.tryApplyAs(token.Actor("", ""), fsm.TransitionChange{Scope: dev, ID: id, Action: fsm.ChangeActionRollback}, nil)
 		require.NoError(t, err)
 		w.advanceTime(2 * time.Second)
 		requested := c.newestNotification(t, "promotion.rollback_requested")
@@ -225,7 +225,7 @@ func TestNotifier_StatesEffectOfRequestThatHasChangedSince(t *testing.T) {
 		want   map[string]string // a part of the summary, by event type
 	}{
 		"cancelled": {func(w *world, id string) {
-			w.mustApply(fsm.TransitionChange{Scope: dev, ID: id, Move: fsm.ChangeActionCancel})
+			w.mustApply(fsm.TransitionChange{Scope: dev, ID: id, Action: fsm.ChangeActionCancel})
 		}, map[string]string{"promotion.validated": "Nothing was applied."}},
 		"no longer applicable": {func(w *world, _ string) {
 			w.mustApply(fsm.OpenChange{
@@ -235,12 +235,12 @@ func TestNotifier_StatesEffectOfRequestThatHasChangedSince(t *testing.T) {
 			w.mustApply(fsm.DeleteFlag{Scope: dev, Key: "f"})
 		}, map[string]string{"change.opened": "cannot be applied as it is"}},
 		"rolled back after a request": {func(w *world, id string) {
-			w.mustApply(fsm.TransitionChange{Scope: dev, ID: id, Move: fsm.ChangeActionApply})
+			w.mustApply(fsm.TransitionChange{Scope: dev, ID: id, Action: fsm.ChangeActionApply})
 			w.mustApply(fsm.SetPolicy{Scope: dev, Policy: model.Policy{RequiredApprovals: new(1)}})
 			editor := w.createTokenActor("000000000001", model.Grant{Kind: model.TokenAdmin, Owner: "ed", Role: model.RoleEditor})
-			_, err := w.tryApplyAs(editor, fsm.TransitionChange{Scope: dev, ID: id, Move: fsm.ChangeActionRollback}, nil)
+			_, err := w.tryApplyAs(editor, fsm.TransitionChange{Scope: dev, ID: id, Action: fsm.ChangeActionRollback}, nil)
 			require.NoError(w.t, err)
-			w.mustApply(fsm.TransitionChange{Scope: dev, ID: id, Move: fsm.ChangeActionRollback})
+			w.mustApply(fsm.TransitionChange{Scope: dev, ID: id, Action: fsm.ChangeActionRollback})
 		}, map[string]string{"promotion.executed": launch, "promotion.rollback_requested": withdrawal, "promotion.rolled_back": withdrawal}},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -349,7 +349,7 @@ func TestNotifier_ReviewStatesEffectOfEmergencyWrite(t *testing.T) {
 		w.whileStopped(func() {
 			require.NoError(t, w.apply(&fsm.Proposal{RequestID: "emergency", Actor: actor, Comment: "errors", Command: command}).Err)
 		})
-		w.mustApply(fsm.TransitionChange{Scope: dev, ID: w.devEnvironment().Changes()[0].ID, Move: fsm.ChangeActionApprove})
+		w.mustApply(fsm.TransitionChange{Scope: dev, ID: w.devEnvironment().Changes()[0].ID, Action: fsm.ChangeActionApprove})
 		w.advanceTime(2 * time.Second)
 		assert.Contains(t, c.newestNotification(t, "review.approved").Summary, "Everyone gets `off`")
 	})

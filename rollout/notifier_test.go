@@ -333,13 +333,13 @@ func TestNotifier_SkipsRolloutsAndGuardsOfDeletedEnvironment(t *testing.T) {
 				w.whileStopped(func() {
 					qa := w.createQAEnvironment()
 					id := w.startRolloutIn(qa, planWithoutMetrics)
-					w.mustApply(fsm.TransitionRollout{Scope: qa, ID: id, Move: model.RolloutActionAbort})
+					w.mustApply(fsm.TransitionRollout{Scope: qa, ID: id, Action: model.RolloutActionAbort})
 					w.mustApply(fsm.OpenChange{Scope: qa, Title: "off", Commands: []fsm.Command{fsm.SetEnabled{Scope: qa, Key: "f"}}})
 					env, _ := w.store.State().Environment(qa.Tenant, qa.Environment)
 					_, err := w.tryApplyAs(model.Actor{Kind: "user", ID: "bob"},
-						fsm.TransitionChange{Scope: qa, ID: env.Changes()[0].ID, Move: fsm.ChangeActionApprove}, nil)
+						fsm.TransitionChange{Scope: qa, ID: env.Changes()[0].ID, Action: fsm.ChangeActionApprove}, nil)
 					require.NoError(t, err)
-					w.mustApply(fsm.TransitionChange{Scope: qa, ID: env.Changes()[0].ID, Move: fsm.ChangeActionCancel})
+					w.mustApply(fsm.TransitionChange{Scope: qa, ID: env.Changes()[0].ID, Action: fsm.ChangeActionCancel})
 					w.mustApply(
 						fsm.PutTemplate{Scope: qa, Template: &model.PlanTemplate{Key: "standard", Default: true, Plan: guardPlan()}})
 					_, err = w.tryApplyGuarded(fsm.SetEnabled{Scope: qa, Key: "f"}, &model.GuardOptions{For: 60_000})
@@ -400,11 +400,11 @@ func TestNotifier_NamesMissingApprovals(t *testing.T) {
 		id := w.openPromotionOfF()
 		w.advanceTime(2 * time.Second)
 		assert.Empty(t, c.newestNotification(t, "promotion.validated").Next, "the policy requires no approval")
-		w.mustApply(fsm.TransitionChange{Scope: dev, ID: id, Move: fsm.ChangeActionCancel})
+		w.mustApply(fsm.TransitionChange{Scope: dev, ID: id, Action: fsm.ChangeActionCancel})
 		w.mustApply(fsm.SetPolicy{Scope: dev, Policy: model.Policy{RequiredApprovals: new(1)}})
 		w.mustApply(fsm.OpenPromotion{Scope: dev, Source: promotionSource.Environment, Type: fsm.PromotionFull})
 		id = w.devEnvironment().Changes()[0].ID
-		w.mustApply(fsm.TransitionChange{Scope: dev, ID: id, Move: fsm.ChangeActionValidate})
+		w.mustApply(fsm.TransitionChange{Scope: dev, ID: id, Action: fsm.ChangeActionValidate})
 		w.advanceTime(2 * time.Second)
 		assert.Equal(t, "It needs 1 more approval. To approve it: hoist promotion approve "+id,
 			c.newestNotification(t, "promotion.validated").Next)
@@ -425,7 +425,7 @@ func TestNotifier_NamesApprovalsOnlyWhileRequestStillNeedsThem(t *testing.T) {
 				Scope: dev, Title: "Two teams", Commands: []fsm.Command{ownedFlagCommand(t, "f", "pay"), ownedFlagCommand(t, "g", "web")},
 			})
 			id = w.devEnvironment().Changes()[0].ID
-			_, err := w.tryApplyAs(approver, fsm.TransitionChange{Scope: dev, ID: id, Move: fsm.ChangeActionApprove}, nil)
+			_, err := w.tryApplyAs(approver, fsm.TransitionChange{Scope: dev, ID: id, Action: fsm.ChangeActionApprove}, nil)
 			require.NoError(t, err)
 		})
 		w.advanceTime(2 * time.Second)
@@ -435,7 +435,7 @@ func TestNotifier_NamesApprovalsOnlyWhileRequestStillNeedsThem(t *testing.T) {
 		assert.Contains(t, c.newestNotification(t, "change.approval_added").Next, "It needs the approval of another approver group.")
 
 		w.mustApply(fsm.OpenChange{Scope: dev, Title: "t", Commands: []fsm.Command{ownedFlagCommand(t, "h", "pay")}})
-		w.mustApply(fsm.TransitionChange{Scope: dev, ID: w.devEnvironment().Changes()[0].ID, Move: fsm.ChangeActionCancel})
+		w.mustApply(fsm.TransitionChange{Scope: dev, ID: w.devEnvironment().Changes()[0].ID, Action: fsm.ChangeActionCancel})
 		w.advanceTime(2 * time.Second)
 		assert.Empty(t, c.newestNotification(t, "change.cancelled").Next)
 	})

@@ -59,7 +59,7 @@ func (w *world) applyRandomFault(t *rapid.T, id string) {
 	case 4:
 		_, _ = w.tryApply(fsm.Unfreeze{Scope: dev})
 	default:
-		_, _ = w.tryApply(fsm.TransitionRollout{Scope: dev, ID: id, Reason: "r", Move: rapid.SampledFrom([]model.RolloutAction{
+		_, _ = w.tryApply(fsm.TransitionRollout{Scope: dev, ID: id, Reason: "r", Action: rapid.SampledFrom([]model.RolloutAction{
 			model.RolloutActionPause, model.RolloutActionResume, model.RolloutActionPromote,
 			model.RolloutActionSkip, model.RolloutActionApprove}).Draw(t, "move")})
 	}
@@ -95,7 +95,7 @@ func TestAbort_ExposureNeverRisesProperty(t *testing.T) {
 				return
 			}
 			end := rapid.SampledFrom([]fsm.Command{
-				fsm.TransitionRollout{Scope: dev, ID: id, Move: model.RolloutActionAbort, Reason: "stop"},
+				fsm.TransitionRollout{Scope: dev, ID: id, Action: model.RolloutActionAbort, Reason: "stop"},
 				fsm.Kill{Scope: dev, Key: "f", Reason: "stop"}, fsm.KillRollouts{Scope: dev, Reason: "stop"}}).Draw(rt, "end")
 			w.mustApply(end)
 			audit, _ := w.store.State().AuditHead()

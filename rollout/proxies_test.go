@@ -211,7 +211,7 @@ func TestTrafficMetric_DeletedEnvironmentEndsWaitForCounts(t *testing.T) {
 		id := w.startRolloutIn(route.Scope, trafficMetricPlan)
 		w.advanceTime(1100 * time.Millisecond)
 		w.takeMeters()
-		w.mustApply(fsm.TransitionRollout{Scope: route.Scope, ID: id, Move: model.RolloutActionAbort})
+		w.mustApply(fsm.TransitionRollout{Scope: route.Scope, ID: id, Action: model.RolloutActionAbort})
 		w.mustApply(fsm.DeleteRoute{Scope: route.Scope, Key: "shop"})
 		w.deleteQAEnvironment()
 		w.advanceTime(time.Second)

@@ -16,7 +16,7 @@ func TestScheduledChange_AnnouncesWaitForQuotaOnceAndThenRuns(t *testing.T) {
 		isFull := true
 		w.failProposals(func(c fsm.Command) bool {
 			action, ok := c.(fsm.TransitionChange)
-			return ok && action.Move == fsm.ChangeActionDue && isFull
+			return ok && action.Action == fsm.ChangeActionDue && isFull
 		}, quota.Quota{Bytes: 1, Server: "one"}.CheckRestore(0, 2))
 		w.mustApply(fsm.OpenChange{Scope: dev, Title: "launch", StartAt: w.Now().Add(time.Minute).UnixMilli(),
 			Commands: []fsm.Command{putBooleanCommand(t, "f", `,"enabled":true`)}})
@@ -24,7 +24,7 @@ func TestScheduledChange_AnnouncesWaitForQuotaOnceAndThenRuns(t *testing.T) {
 		require.Equal(t, fsm.ChangeScheduled, w.onlyChange().Status)
 		comments := slices.DeleteFunc(
 			slices.Clone(w.onlyChange().Events),
-			func(e fsm.ChangeEvent) bool { return e.Move != fsm.ChangeActionComment },
+			func(e fsm.ChangeEvent) bool { return e.Action != fsm.ChangeActionComment },
 		)
 		require.Len(t, comments, 1)
 		require.Contains(t, comments[0].Comment, "give every server")

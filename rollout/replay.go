@@ -17,12 +17,12 @@ import (
 
 // Replayed is the result of re-evaluating one rollout event from its record alone.
 type Replayed struct {
-	Event  *model.Event
-	Judged int       // number of measurements and metrics that were re-evaluated
-	Doubts []string  // discrepancies between the record and the re-evaluation
-	Again  *Decision // the controller's decision on the record; nil for an operator's action
-	Other  *Decision // the decision under the alternative plan; nil without one
-	Notes  []string  // caveats about Other
+	Event         *model.Event
+	Judged        int       // number of measurements and metrics that were re-evaluated
+	Discrepancies []string  // discrepancies between the record and the re-evaluation
+	Again         *Decision // the controller's decision on the record; nil for an operator's action
+	Other         *Decision // the decision under the alternative plan; nil without one
+	Notes         []string  // caveats about Other
 }
 
 // Replay re-evaluates the events of a rollout: each stored measurement against its conditions, each metric from its counters, and each of
@@ -57,7 +57,7 @@ func rolloutBeforeWithPlan(other, plan *model.Plan, e *model.Event) (*model.Roll
 }
 
 func (rp *Replayed) addDiscrepancy(format string, args ...any) {
-	rp.Doubts = append(rp.Doubts, fmt.Sprintf(format, args...))
+	rp.Discrepancies = append(rp.Discrepancies, fmt.Sprintf(format, args...))
 }
 
 // checkVerdicts recomputes the verdict of every stored measurement and the phase of every metric.
@@ -100,15 +100,15 @@ func (rp *Replayed) checkDecision(r *model.Rollout) {
 	}
 	d := decideAfterWait(time.UnixMilli(e.At), r, gatesOf(e), waitsEnd)
 	rp.Again = &d
-	if d.Move != e.Move || d.Rule != e.Rule || d.Pause != pauseReasonOf(e) {
+	if d.Action != e.Action || d.Rule != e.Rule || d.Pause != pauseReasonOf(e) {
 		rp.addDiscrepancy("the controller would decide %s by rule %s, but %s by rule %s was recorded",
-			actionOrNothing(d.Move), d.Rule, e.Move.Text(), e.Rule)
+			actionOrNothing(d.Action), d.Rule, e.Action.Text(), e.Rule)
 	}
 }
 
 // pauseReasonOf returns the pause reason that an event added, or "" if the event is not a pause.
 func pauseReasonOf(e *model.Event) model.Reason {
-	if e.Move == model.RolloutActionHold {
+	if e.Action == model.RolloutActionHold {
 		return cmp.Or(e.Added, e.Pause)
 	}
 	return ""
@@ -123,9 +123,9 @@ func actionOrNothing(m model.RolloutAction) string {
 
 // gatesOf returns the external conditions that were recorded with an event.
 func gatesOf(e *model.Event) Gates {
-	g := Gates{Frozen: e.Was.Frozen, Version: e.Was.Version}
-	if e.Was.Burn != nil {
-		g.Burn = *e.Was.Burn
+	g := Gates{Frozen: e.Previous.Frozen, Version: e.Previous.Version}
+	if e.Previous.Burn != nil {
+		g.Burn = *e.Previous.Burn
 	}
 	return g
 }

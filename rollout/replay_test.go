@@ -54,10 +54,10 @@ func TestReplay_ReproducesEveryTransition(t *testing.T) {
 				w.advanceTime(3 * time.Minute)
 				actions := 0
 				for _, x := range replayRollout(t, w.rollout(id), nil) {
-					require.Empty(t, x.Doubts, "%s", x.Event.Kind)
+					require.Empty(t, x.Discrepancies, "%s", x.Event.Kind)
 					if x.Event.Rule != "" {
 						actions++
-						require.Equal(t, x.Event.Move, x.Again.Move)
+						require.Equal(t, x.Event.Action, x.Again.Action)
 					}
 				}
 				require.Positive(t, actions)
@@ -82,11 +82,11 @@ func TestReplay_DetectsAlteredRecord(t *testing.T) {
 			require.NotEqual(t, r.Head(), model.ChainEvents([][]byte{e.Record()}))
 			return rollout.Replay(r.Plan(), nil, []*model.Event{e})
 		}
-		require.Empty(t, alter(func(*model.Event) {})[0].Doubts)
-		require.Contains(t, alter(func(e *model.Event) { e.Evidence[0].Last[0].Value = "[0.001]" })[0].Doubts[0],
+		require.Empty(t, alter(func(*model.Event) {})[0].Discrepancies)
+		require.Contains(t, alter(func(e *model.Event) { e.Evidence[0].Last[0].Value = "[0.001]" })[0].Discrepancies[0],
 			"Successful by its conditions")
-		require.Contains(t, alter(func(e *model.Event) { e.Evidence[0].Failed = 0 })[0].Doubts[0], "by its counters")
-		require.Contains(t, alter(func(e *model.Event) { e.Move, e.Rule = model.RolloutActionAdvance, rolloutrule.Advance })[0].Doubts[0],
+		require.Contains(t, alter(func(e *model.Event) { e.Evidence[0].Failed = 0 })[0].Discrepancies[0], "by its counters")
+		require.Contains(t, alter(func(e *model.Event) { e.Action, e.Rule = model.RolloutActionAdvance, rolloutrule.Advance })[0].Discrepancies[0],
 			"would decide rollback by rule D2")
 	})
 }
@@ -103,7 +103,7 @@ func TestReplay_AlternativePlan(t *testing.T) {
 		require.NoError(t, err)
 		first := ""
 		for _, x := range replayRollout(t, w.rollout(id), stricter) {
-			if x.Other != nil && x.Other.Move == model.RolloutActionRollback && first == "" {
+			if x.Other != nil && x.Other.Action == model.RolloutActionRollback && first == "" {
 				first = x.Other.Why
 				require.Equal(t, 2, x.Event.Step, "at the first move after the first answer")
 			}
@@ -119,7 +119,7 @@ func TestReplay_AlternativePlan(t *testing.T) {
 		laxer, err := rollout.ParsePlan([]byte(strings.ReplaceAll(strings.ReplaceAll(canaryPlan, "> 0.05", "> 0.5"), "<= 0.02", "<= 0.4")))
 		require.NoError(t, err)
 		all := replayRollout(t, w.rollout(id), laxer)
-		require.Empty(t, all[len(all)-1].Other.Move)
+		require.Empty(t, all[len(all)-1].Other.Action)
 		require.Equal(t, rolloutrule.StepPending, all[len(all)-1].Other.Rule)
 	})
 }
@@ -137,7 +137,7 @@ func TestReplay_ComparesActionRuleAndPauseReason(t *testing.T) {
 			want  string // empty: no discrepancy
 		}{
 			"unchanged":      {func(*model.Event) {}, ""},
-			"another action": {func(e *model.Event) { e.Move = model.RolloutActionStall }, "but stall by rule D4 was recorded"},
+			"another action": {func(e *model.Event) { e.Action = model.RolloutActionStall }, "but stall by rule D4 was recorded"},
 			"another rule":   {func(e *model.Event) { e.Rule = rolloutrule.Failure }, "by rule D2 was recorded"},
 			"another reason": {func(e *model.Event) { e.Pause, e.Added = model.ReasonNoData, "" }, "the controller would decide"},
 			"no evidence":    {func(e *model.Event) { e.Evidence = nil }, "would decide nothing by rule D7"},
@@ -145,7 +145,7 @@ func TestReplay_ComparesActionRuleAndPauseReason(t *testing.T) {
 			e, err := model.DecodeEvent(r.History()[len(r.History())-1].Record())
 			require.NoError(t, err)
 			c.alter(e)
-			doubts := rollout.Replay(r.Plan(), nil, []*model.Event{e})[0].Doubts
+			doubts := rollout.Replay(r.Plan(), nil, []*model.Event{e})[0].Discrepancies
 			require.Equal(t, c.want == "", len(doubts) == 0, "%s: %v", name, doubts)
 			assert.Contains(t, strings.Join(doubts, ""), c.want, name)
 		}
@@ -166,8 +166,8 @@ func TestReplay_UsesRecordedErrorBudget(t *testing.T) {
 		w.advanceTime(time.Second)
 		require.Equal(t, model.PhaseRolledBack, w.rollout(id).Phase)
 		all := replayRollout(t, w.rollout(id), nil)
-		assert.Empty(t, all[len(all)-1].Doubts)
-		assert.Equal(t, model.RolloutActionRollback, all[len(all)-1].Again.Move)
+		assert.Empty(t, all[len(all)-1].Discrepancies)
+		assert.Equal(t, model.RolloutActionRollback, all[len(all)-1].Again.Action)
 	})
 }
 
@@ -197,21 +197,21 @@ func TestReplay_ReportsMissedDeadlineOnlyWithoutImposedWaits(t *testing.T) {
 		addVerdicts(r, 0, at-180_000, model.VerdictNoData)
 		addVerdicts(r, 0, at, model.VerdictNoData)
 		e := &model.Event{
-			At: at, From: 1, Attempt: 1, Move: model.RolloutActionHold, Pause: model.ReasonNoData, Rule: rolloutrule.Inconclusive,
-			Was:      &model.PreviousState{Phase: r.Phase, Since: r.Since, HoldEnd: r.HoldEnd, Version: fsm.StateVersion},
+			At: at, From: 1, Attempt: 1, Action: model.RolloutActionHold, Pause: model.ReasonNoData, Rule: rolloutrule.Inconclusive,
+			Previous: &model.PreviousState{Phase: r.Phase, Since: r.Since, HoldEnd: r.HoldEnd, Version: fsm.StateVersion},
 			Evidence: []model.Evidence{{Run: 1, Kind: model.RunBackground, Of: model.RunRunning, MetricState: r.Runs[0].Metrics[0]}},
 		}
-		doubts := strings.Join(rollout.Replay(r.Plan(), nil, []*model.Event{e})[0].Doubts, "")
+		doubts := strings.Join(rollout.Replay(r.Plan(), nil, []*model.Event{e})[0].Discrepancies, "")
 		assert.Equal(t, missed, doubts != "", "%s: %s", metric, doubts)
 	}
 }
 
 func TestReplay_DetectsAnotherActionUnderSameRule(t *testing.T) {
 	e := &model.Event{
-		At: holdEnd, From: 1, Move: model.RolloutActionComplete, Rule: rolloutrule.Advance,
-		Was: &model.PreviousState{Phase: model.PhaseHolding, HoldEnd: holdEnd},
+		At: holdEnd, From: 1, Action: model.RolloutActionComplete, Rule: rolloutrule.Advance,
+		Previous: &model.PreviousState{Phase: model.PhaseHolding, HoldEnd: holdEnd},
 	}
-	doubts := rollout.Replay(mustParsePlan(t, planWithoutMetrics), nil, []*model.Event{e})[0].Doubts
+	doubts := rollout.Replay(mustParsePlan(t, planWithoutMetrics), nil, []*model.Event{e})[0].Discrepancies
 	require.Len(t, doubts, 1)
 	assert.Contains(t, doubts[0], "would decide advance by rule D11")
 }

@@ -131,7 +131,7 @@ func (ctl *Controller) submit(ctx context.Context, p *fsm.Proposal) (fsm.Receipt
 }
 
 func dueChangeCommand(env *fsm.Environment, c *fsm.Change) fsm.TransitionChange {
-	return fsm.TransitionChange{Scope: model.Scope{Tenant: env.Tenant(), Environment: env.Key()}, ID: c.ID, Move: fsm.ChangeActionDue}
+	return fsm.TransitionChange{Scope: model.Scope{Tenant: env.Tenant(), Environment: env.Key()}, ID: c.ID, Action: fsm.ChangeActionDue}
 }
 
 // applyScheduledChange proposes a due change request or promotion, and returns the delay before a retry, or 0 on success. The request ID is
@@ -141,7 +141,7 @@ func (s *session) applyScheduledChange(env *fsm.Environment, c *fsm.Change) (aga
 	if c.Kind == fsm.ChangePromotion {
 		id = "promotion/" + c.ID + "/execute"
 	}
-	if slices.ContainsFunc(c.Events, func(e fsm.ChangeEvent) bool { return e.Move == "reset-approvals" }) {
+	if slices.ContainsFunc(c.Events, func(e fsm.ChangeEvent) bool { return e.Action == "reset-approvals" }) {
 		id += "/" + strconv.FormatUint(c.Revision, 36) // an earlier proposal may have cleared its approvals instead of applying it
 	}
 	_, err := s.controller.proposeWithID(s.ctx, id, s.term, nil, dueChangeCommand(env, c))

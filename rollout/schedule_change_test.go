@@ -25,7 +25,7 @@ func TestScheduledChange_AppliesOnceAcrossLeaders(t *testing.T) {
 					change, ok := env.Opened(opened.Revision)
 					require.True(t, ok)
 					at := w.Now().Add(10 * time.Minute)
-					w.mustApply(fsm.TransitionChange{Scope: dev, ID: change.ID, Move: fsm.ChangeActionSchedule, At: at.UnixMilli()})
+					w.mustApply(fsm.TransitionChange{Scope: dev, ID: change.ID, Action: fsm.ChangeActionSchedule, At: at.UnixMilli()})
 					w.mu.Lock()
 					w.failAtEntry, w.failAfterCommit = w.controllerEntries+killAt, post
 					w.mu.Unlock()
@@ -69,6 +69,6 @@ func (w *world) openPromotionOfF() string {
 	w.mustApply(fsm.SetPolicy{Scope: dev, Policy: model.Policy{AllowFrom: &[]string{promotionSource.Environment}}})
 	w.mustApply(fsm.OpenPromotion{Scope: dev, Source: promotionSource.Environment, Type: fsm.PromotionFull})
 	id := w.devEnvironment().Changes()[0].ID
-	w.mustApply(fsm.TransitionChange{Scope: dev, ID: id, Move: fsm.ChangeActionValidate})
+	w.mustApply(fsm.TransitionChange{Scope: dev, ID: id, Action: fsm.ChangeActionValidate})
 	return id
 }

@@ -61,7 +61,7 @@ func (w *world) scheduleDisablingOfF() {
 // scheduleNewestChange schedules the newest change request or promotion to be applied in a second, and returns its ID.
 func (w *world) scheduleNewestChange() string {
 	id := w.devEnvironment().Changes()[0].ID
-	w.mustApply(fsm.TransitionChange{Scope: dev, ID: id, Move: fsm.ChangeActionSchedule, At: w.Now().Add(time.Second).UnixMilli()})
+	w.mustApply(fsm.TransitionChange{Scope: dev, ID: id, Action: fsm.ChangeActionSchedule, At: w.Now().Add(time.Second).UnixMilli()})
 	return id
 }
 

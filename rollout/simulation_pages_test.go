@@ -47,7 +47,7 @@ func (s *pageSimulation) visit(arms []model.OutcomeCount, period time.Duration) 
 		if isHarmed {
 			s.harmed++
 		}
-		if arms[arm].People++; isHarmed || s.random.Float64() < s.noise {
+		if arms[arm].Users++; isHarmed || s.random.Float64() < s.noise {
 			arms[arm].Events++
 		}
 	}
@@ -56,10 +56,10 @@ func (s *pageSimulation) visit(arms []model.OutcomeCount, period time.Duration) 
 
 func (s *pageSimulation) countBlock() {
 	arms, r := make([]model.OutcomeCount, 2), &s.r
-	for end := s.now.Add(longestBlock); s.now.Before(end) && min(arms[0].People, arms[1].People) == 0; {
+	for end := s.now.Add(longestBlock); s.now.Before(end) && min(arms[0].Users, arms[1].Users) == 0; {
 		s.visit(arms, 10*time.Second)
 	}
-	if arms[0].People+arms[1].People == 0 {
+	if arms[0].Users+arms[1].Users == 0 {
 		return
 	}
 	add := func(before model.MetricOutcomes, test sequential.Test) model.MetricOutcomes {
@@ -76,7 +76,7 @@ func (s *pageSimulation) countBlock() {
 	r.Compared[0].Accepted = r.Compared[0].Accepted || arms[0].Events+arms[1].Events > 0
 	round := &r.Rounds[len(r.Rounds)-1]
 	*round = round.With(arms)
-	r.AtWeight.Exposed = round.People
+	r.AtWeight.Exposed = round.Users
 }
 
 // run returns the verdict that has ended the rollout. At 100 %, these sites have too few users for a check.
@@ -86,7 +86,7 @@ func (s *pageSimulation) run(started *model.Rollout) model.Verdict {
 	for _, weight := range []model.Percent{model.All / 10, model.All / 4, model.All / 2} {
 		s.r.Weight, s.r.AtWeight = weight, &model.WeightOutcomes{Metrics: slices.Clone(started.AtWeight.Metrics)}
 		s.r.Rounds = append(s.r.Rounds,
-			model.ExperimentRound{At: s.now.UnixMilli(), Shares: []model.Percent{model.All - weight, weight}, People: make([]int64, 2)})
+			model.ExperimentRound{At: s.now.UnixMilli(), Shares: []model.Percent{model.All - weight, weight}, Users: make([]int64, 2)})
 		verdict := model.VerdictUndecided
 		for end := s.now.Add(longestWeight); s.now.Before(end) && (verdict == model.VerdictUndecided || verdict == model.VerdictNoData); {
 			s.countBlock()

@@ -40,7 +40,7 @@ func TestPromote_SkipsPlannedSteps(t *testing.T) {
 		require.Equal(t, "ann", r.Runs[0].By.ID)
 		w.transitionRollout(id, model.RolloutActionAbort)
 		require.Equal(t, model.PhaseAborted, w.rollout(id).Phase)
-		_, err := w.tryApply(fsm.TransitionRollout{Scope: dev, ID: id, Move: model.RolloutActionPromote})
+		_, err := w.tryApply(fsm.TransitionRollout{Scope: dev, ID: id, Action: model.RolloutActionPromote})
 		require.ErrorContains(t, err, "retry")
 		w.transitionRollout(id, model.RolloutActionPromoteFull)
 		w.advanceTime(time.Minute)

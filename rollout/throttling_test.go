@@ -92,7 +92,7 @@ func TestThrottling_RolloutHoldsAndCountsOneError(t *testing.T) {
 					history = append(history, &e)
 				}
 				for _, x := range rollout.Replay(r.Plan(), nil, history) {
-					require.Empty(t, x.Doubts)
+					require.Empty(t, x.Discrepancies)
 				}
 			})
 		})

@@ -25,7 +25,7 @@ func waitReasons(r *model.Rollout) (out []model.Reason) {
 func requireTransitionsReplay(t *testing.T, r *model.Rollout) {
 	t.Helper()
 	for _, x := range replayRollout(t, r, nil) {
-		require.Empty(t, x.Doubts, "%s at %d", x.Event.Kind, x.Event.Seq)
+		require.Empty(t, x.Discrepancies, "%s at %d", x.Event.Kind, x.Event.Seq)
 	}
 }
 

@@ -18,7 +18,7 @@ import (
 // newBridges returns the handlers of the enabled third-party protocols, keyed by path prefix. Like OFREP, they authenticate requests
 // themselves, because each protocol carries the token differently.
 func (s *Server) newBridges() map[string]http.Handler {
-	cfg := bridge.Config{Auth: s.auth, Places: s.environments, Streams: s.streams, LeftOut: s.meters.LeftOut, Logger: s.logger}
+	cfg := bridge.Config{Auth: s.auth, Environments: s.environments, Streams: s.streams, LeftOut: s.meters.LeftOut, Logger: s.logger}
 	bridges := map[string]http.Handler{}
 	if !s.cfg.NoFlagd {
 		bridges[flagd.Prefix] = flagd.New(flagd.Config{Config: cfg, Paced: streamHandler, Done: s.bridgeDone,

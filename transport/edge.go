@@ -28,7 +28,7 @@ type Followed struct {
 	Tenant      string // empty: fsm.DefaultTenant
 	Environment string
 	Replica     *client.Replica          // already open; owned by the caller
-	Others      *source.FederatedSources // federated sources that serve some keys instead; may be nil
+	Federated   *source.FederatedSources // federated sources that serve some keys instead; may be nil
 }
 
 // EdgeConfig configures an edge. Followed is required. Undocumented fields have the same meaning as in Config.
@@ -78,8 +78,8 @@ func NewEdge(cfg EdgeConfig) (*Server, error) {
 		}
 		e.replicas[scope], e.order = f.Replica, append(e.order, scope)
 		e.heads[scope] = newUpstreamHead(f.Replica)
-		if f.Others != nil {
-			e.federated[scope] = f.Others
+		if f.Federated != nil {
+			e.federated[scope] = f.Federated
 		}
 	}
 	if cfg.Keyring == nil && !cfg.NoAuth {
@@ -101,7 +101,7 @@ func NewEdge(cfg EdgeConfig) (*Server, error) {
 	if err != nil {
 		return nil, err
 	}
-	s.environments.Others = e.federated
+	s.environments.Federated = e.federated
 	if cfg.SampleContexts {
 		s.environments.Remember()
 	} else {

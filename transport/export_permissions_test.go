@@ -28,7 +28,7 @@ func MountRouteForTest(store *fsm.Store, n source.Node, pattern, verb string) er
 		return err
 	}
 	return s.mount(func(t *routeTable) {
-		t.mountREST(&rest.Adapter{}, rest.Route{Pattern: pattern, Asks: auth.Permission{Verb: verb}})
+		t.mountREST(&rest.Adapter{}, rest.Route{Pattern: pattern, Permission: auth.Permission{Verb: verb}})
 	})
 }
 

@@ -55,5 +55,5 @@ func (s hookedSource) At(scope model.Scope) (epoch string, revision uint64) {
 
 // RecentContexts returns the contexts that the server keeps in memory for previews.
 func (s *Server) RecentContexts(scope model.Scope) [][]byte {
-	return s.environments.Find(scope).People.Contexts()
+	return s.environments.Find(scope).RecentContexts.Contexts()
 }

@@ -181,7 +181,7 @@ func (e *fastEvaluation) encodeResponse(j *fastJob, r *http.Request, caller auth
 	}
 	view := caller.View()
 	env, err := e.server.environments.For(caller.Scope(environment), view.Filter)
-	if err != nil || e.server.environments.Others[env.Scope] != nil {
+	if err != nil || e.server.environments.Federated[env.Scope] != nil {
 		return false
 	}
 	snapshot, at := e.server.environments.Snapshot(env)

@@ -98,7 +98,7 @@ func (t *routeTable) mountAuthorized(pattern string, permission auth.Permission,
 
 // mountREST mounts a REST route.
 func (t *routeTable) mountREST(by *rest.Adapter, r rest.Route) {
-	t.record(r.Pattern, r.Asks)
+	t.record(r.Pattern, r.Permission)
 	h := by.Handle(r)
 	if r.Pattern == "POST "+service.EventsPath { // the only REST route that allows cross-origin requests
 		h = t.server.ofrep.WithCORS(t.server.countRejections(*by).Handle(r))

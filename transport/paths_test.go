@@ -66,7 +66,7 @@ func newNodeWithPathFlags(t *testing.T) *apitest.Node {
 			Scope: apitest.DevScope, Plan: &model.ExperimentPlan{Key: flag, Flag: flag, Metric: "sales", SplitBy: pathFlags[flag],
 				Arms: []model.ExperimentArm{{Variant: "red", Weight: 50_000}, {Variant: "blue", Weight: 50_000}}},
 		})
-		n.Write(t, fsm.TransitionExperiment{Scope: apitest.DevScope, Key: flag, Move: model.ExperimentStart})
+		n.Write(t, fsm.TransitionExperiment{Scope: apitest.DevScope, Key: flag, Action: model.ExperimentStart})
 	}
 	return n
 }
@@ -376,7 +376,7 @@ func startFederatedEdge(t *testing.T, n *apitest.Node, sourcesFile string) (stri
 	t.Cleanup(func() { require.NoError(t, sources.Close()) })
 	others := sources.In("dev")
 	edge, err := transport.NewEdge(transport.EdgeConfig{
-		Followed: []transport.Followed{{Environment: "dev", Replica: replica, Others: others}}, Keyring: keyring,
+		Followed: []transport.Followed{{Environment: "dev", Replica: replica, Federated: others}}, Keyring: keyring,
 	})
 	require.NoError(t, err)
 	web := httptest.NewServer(edge)

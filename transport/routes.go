@@ -111,7 +111,7 @@ func (s *Server) mountEdgeRoutes(d *routeTable, k *auth.Keyring) {
 		Logger: s.logger,
 		Fail:   s.writeProblem,
 	}
-	d.mountREST(plain, service.EventService{Auth: s.auth, Places: s.environments, Events: s.cfg.Events}.Route())
+	d.mountREST(plain, service.EventService{Auth: s.auth, ServedEnvironments: s.environments, Events: s.cfg.Events}.Route())
 	d.mountPublic("/", http.HandlerFunc(s.unsupportedOnEdge))
 }
 
@@ -120,12 +120,12 @@ func (s *Server) mountSharedRoutes(d *routeTable, names []string) {
 	common := s.handlerOptions()
 	// The body limit is low because a watch retains its request, and a client token can open thousands of watches.
 	path, evaluation := hoistv1connect.NewEvaluationServiceHandler(service.EvaluationService{
-		Auth:     s.auth,
-		Places:   s.environments,
-		Streams:  s.streams,
-		Previews: s.previews,
-		Peers:    s.peers,
-		Memory:   s.cfg.Memory,
+		Auth:               s.auth,
+		ServedEnvironments: s.environments,
+		Streams:            s.streams,
+		Previews:           s.previews,
+		Peers:              s.peers,
+		Memory:             s.cfg.Memory,
 	}, withBodyLimit(common, ofrep.MaxBulkBody)...)
 	d.mountService(path, evaluation)
 	d.mountProcedure(hoistv1connect.EvaluationServiceWatchProcedure, streamHandler(evaluation))
@@ -135,7 +135,7 @@ func (s *Server) mountSharedRoutes(d *routeTable, names []string) {
 			append(common,
 				connect.WithSchema(hoistv1.File_hoist_v1_sync_proto.Services().ByName("SyncService").Methods().ByName("ReportUse")))...))
 	d.mountService(
-		hoistv1connect.NewEventServiceHandler(service.EventService{Auth: s.auth, Places: s.environments, Events: s.cfg.Events}, common...))
+		hoistv1connect.NewEventServiceHandler(service.EventService{Auth: s.auth, ServedEnvironments: s.environments, Events: s.cfg.Events}, common...))
 	reflector := grpcreflect.NewStaticReflector(append(names, grpchealth.HealthV1ServiceName)...)
 	small := connect.WithReadMaxBytes(maxOpenBody)
 	d.mountPublic(grpcreflect.NewHandlerV1(reflector, small))

@@ -91,7 +91,7 @@ func (c *scopedCluster) startEdge(name, upstream, flagsToken string, others *sou
 	})
 	require.NoError(c.t, err)
 	server, err := transport.NewEdge(transport.EdgeConfig{
-		Followed: []transport.Followed{{Environment: "dev", Replica: replica, Others: others}}, Keyring: keyring,
+		Followed: []transport.Followed{{Environment: "dev", Replica: replica, Federated: others}}, Keyring: keyring,
 	})
 	require.NoError(c.t, err)
 	remove := c.serveAs(c.t, name, server)
@@ -514,7 +514,7 @@ func (p allTrueProvider) EvaluateAll(ctx context.Context, v source.View, about *
 	return all, nil
 }
 
-func (allTrueProvider) Trouble() string { return "" }
+func (allTrueProvider) LastError() string { return "" }
 
 func TestScopedKeys_EdgeWithoutOwnersOrWithOtherSources(t *testing.T) {
 	dir := t.TempDir()

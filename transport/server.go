@@ -158,18 +158,18 @@ func NewCore(cfg Config) (*Server, error) {
 	s.openUsage()
 	s.openTokenUse()
 	all := service.New(service.Config{
-		Previews:      s.previews,
-		Usage:         s.usage.counts,
-		Peers:         s.peers,
-		TokenUse:      s.tokenUse,
-		Clients:       s.clients,
-		Notifications: cfg.Notifications,
-		SignOn:        cfg.SignOn,
-		Store:         cfg.Store,
-		Node:          cfg.Node,
-		Source:        s.source,
-		Auth:          s.auth,
-		Places:        s.environments,
+		Previews:           s.previews,
+		Usage:              s.usage.counts,
+		Peers:              s.peers,
+		TokenUse:           s.tokenUse,
+		Clients:            s.clients,
+		Notifications:      cfg.Notifications,
+		SignOn:             cfg.SignOn,
+		Store:              cfg.Store,
+		Node:               cfg.Node,
+		Source:             s.source,
+		Auth:               s.auth,
+		ServedEnvironments: s.environments,
 
 		Streams:   s.streams,
 		Memory:    s.cfg.Memory,
@@ -259,9 +259,9 @@ func newServer(cfg Config, from source.Source, k auth.TokenSource) (*Server, err
 		Observe:         s.meters,
 		AcceptsContexts: s.acceptsContexts,
 	})
-	s.ofrep = ofrep.New(ofrep.Config{Auth: s.auth, Places: s.environments, Streams: s.streams, Meters: s.meters, Prefix: cfg.PublicPrefix,
+	s.ofrep = ofrep.New(ofrep.Config{Auth: s.auth, Environments: s.environments, Streams: s.streams, Meters: s.meters, Prefix: cfg.PublicPrefix,
 		NotFound: s.notFound, Logger: cfg.Logger, PeerMayLag: s.peerMayLag, Evictor: newEvictor(from)})
-	s.decision = &decision.Handler{Auth: s.auth, Places: s.environments, Fail: s.writeProblem}
+	s.decision = &decision.Handler{Auth: s.auth, Environments: s.environments, Fail: s.writeProblem}
 	s.bridges = s.newBridges()
 	s.evaluate = newFastEvaluation(s)
 	s.http = newHTTPServer(s, cfg.Logger)

@@ -67,7 +67,7 @@ func (s *Server) withContexts(
 	return func() (*hoistv1.UsageBatch, bool) {
 		batch, more := take()
 		if p := s.environments.Find(scope); p != nil {
-			if contexts := p.People.TakeForUpstream(); len(contexts) > 0 && reports.AcceptsContexts() {
+			if contexts := p.RecentContexts.TakeForUpstream(); len(contexts) > 0 && reports.AcceptsContexts() {
 				batch = cmp.Or(batch, &hoistv1.UsageBatch{})
 				batch.Applications = append(batch.Applications, contexts...)
 			}
@@ -143,7 +143,7 @@ func (u *usageReporter) receive(ctx context.Context, r *hoistv1.ReportUseRequest
 		if err := u.count(ctx, p.Scope, caller, batch); err != nil {
 			return nil, err
 		}
-		p.People.AddReported(batch, caller.Client())
+		p.RecentContexts.AddReported(batch, caller.Client())
 	}
 	return &hoistv1.ReportUseResponse{Accepted: true}, nil
 }

@@ -102,7 +102,7 @@ func TestRows_ResumesAfterSequenceNumber(t *testing.T) {
 	require.Equal(t, uint64(20_000), seq)
 	require.Equal(t, all[19_999].Hash, hash)
 	for after := uint64(0); after < 20_000; {
-		page, err := a.Rows(after, 1000, 1<<20)
+		page, err := a.AuditEvents(after, 1000, 1<<20)
 		require.NoError(t, err)
 		require.Equal(t, all[after], page[0])
 		after = page[len(page)-1].Seq
@@ -111,7 +111,7 @@ func TestRows_ResumesAfterSequenceNumber(t *testing.T) {
 	report, err := archive.Verify(dir)
 	require.NoError(t, err)
 	require.Empty(t, report.Findings)
-	require.Equal(t, uint64(20_000), report.Rows)
+	require.Equal(t, uint64(20_000), report.Events)
 }
 
 // Append keeps the events that precede one that breaks the chain.
@@ -138,7 +138,7 @@ func TestAppend_KeepsEventsBeforeBrokenLink(t *testing.T) {
 			report, err := a.Verify()
 			require.NoError(t, err)
 			require.Empty(t, report.Findings)
-			require.Equal(t, len(all), int(report.Rows))
+			require.Equal(t, len(all), int(report.Events))
 		})
 	}
 }
@@ -220,7 +220,7 @@ func TestOpen_TruncatesTornLastEvent(t *testing.T) {
 		report, err := archive.Verify(dir)
 		require.NoError(t, err)
 		require.Empty(t, report.Findings)
-		require.Equal(t, uint64(20), report.Rows)
+		require.Equal(t, uint64(20), report.Events)
 	}
 }
 
@@ -251,7 +251,7 @@ func TestSkip_GapIsReportedByVerify(t *testing.T) {
 	page, err := a.Find(model.AuditFilter{Tenant: "default"}, 0, 1000)
 	require.NoError(t, err)
 	require.Equal(t, 133, len(page))
-	page, err = a.Rows(95, 20, 1<<20)
+	page, err = a.AuditEvents(95, 20, 1<<20)
 	require.NoError(t, err)
 	require.Equal(t, uint64(201), page[5].Seq)
 	report, err := archive.Verify(dir)

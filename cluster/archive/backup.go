@@ -92,7 +92,7 @@ func (a *Archive) Covers(other *Archive) (bool, error) {
 	if seq == 0 {
 		return true, nil
 	}
-	events, err := a.Rows(seq-1, 1, 1)
+	events, err := a.AuditEvents(seq-1, 1, 1)
 	if err != nil || len(events) == 0 || events[0].Hash != hash {
 		return false, err
 	}

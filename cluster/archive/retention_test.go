@@ -35,7 +35,7 @@ func TestExpire(t *testing.T) {
 	require.Equal(t, 1, expire(last.At+1, total))
 
 	want := model.AuditReport{
-		Rows: total - eventsPerSegment, First: eventsPerSegment + 1, Last: total, Hash: all[total-1].Hash,
+		Events: total - eventsPerSegment, First: eventsPerSegment + 1, Last: total, Hash: all[total-1].Hash,
 		Expired: eventsPerSegment, ExpiredAt: last.At,
 	}
 	verify := func(t *testing.T, dir string) model.AuditReport {
@@ -45,7 +45,7 @@ func TestExpire(t *testing.T) {
 		return report
 	}
 	require.Equal(t, want, verify(t, dir))
-	kept, err := a.Rows(0, 1, 1)
+	kept, err := a.AuditEvents(0, 1, 1)
 	require.NoError(t, err)
 	require.Equal(t, all[eventsPerSegment], kept[0])
 
@@ -91,7 +91,7 @@ func TestExpire(t *testing.T) {
 	require.NoError(t, a.Append(all[:5]))
 	report, err := a.Verify()
 	require.NoError(t, err)
-	require.Equal(t, model.AuditReport{Rows: 5, First: 1, Last: 5, Hash: all[4].Hash}, report)
+	require.Equal(t, model.AuditReport{Events: 5, First: 1, Last: 5, Hash: all[4].Hash}, report)
 }
 
 func TestExport_EndsAtHead(t *testing.T) {
@@ -109,6 +109,6 @@ func TestExport_EndsAtHead(t *testing.T) {
 	require.ErrorIs(t, err, io.EOF)
 	report, err := archive.Verify(dir)
 	require.NoError(t, err)
-	require.Equal(t, model.AuditReport{Rows: 60, First: 1, Last: 60, Hash: all[59].Hash}, report)
+	require.Equal(t, model.AuditReport{Events: 60, First: 1, Last: 60, Hash: all[59].Hash}, report)
 	require.ErrorContains(t, archive.ImportFile(dir, "../checkpoint", r), "unexpected file")
 }

@@ -12,9 +12,9 @@ import (
 	"github.com/hoistflags/hoist/fsm/model"
 )
 
-// Rows returns the events after the given sequence number, oldest first, skipping over gaps. It stops at limit events or at approximately
+// AuditEvents returns the events after the given sequence number, oldest first, skipping over gaps. It stops at limit events or at approximately
 // the given number of bytes.
-func (a *Archive) Rows(after uint64, limit, bytes int) ([]model.Written, error) {
+func (a *Archive) AuditEvents(after uint64, limit, bytes int) ([]model.Written, error) {
 	a.mu.RLock()
 	defer a.mu.RUnlock()
 	if a.closed {
@@ -140,7 +140,7 @@ func (v *verifier) verifyFile(path string, last bool) {
 		} else if w.Record != nil && model.RecordHash(w.Record) != w.After {
 			v.addFinding(w.Seq, path, "the record stored with the event was altered")
 		} else {
-			v.report.Rows++
+			v.report.Events++
 		}
 		v.hash, v.next = w.Hash, w.Seq+1
 		v.report.Last, v.report.Hash = w.Seq, w.Hash

@@ -37,8 +37,8 @@ func TestTruncateAfter_KeepsPrefixAndSetsRestAside_Long(t *testing.T) {
 			report, err := archive.Verify(dir)
 			require.NoError(t, err)
 			require.Empty(t, report.Findings)
-			require.Equal(t, at+1, report.Rows)
-			page, err := openArchive(t, dir).Rows(at, 10, 1<<20)
+			require.Equal(t, at+1, report.Events)
+			page, err := openArchive(t, dir).AuditEvents(at, 10, 1<<20)
 			require.NoError(t, err)
 			require.Equal(t, "after the restore", page[0].Reason)
 

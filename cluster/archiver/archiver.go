@@ -26,8 +26,8 @@ type Config struct {
 	Store   *fsm.Store
 	Log     *slog.Logger
 	Peers   func() []string // returns the IDs of the servers to fetch from
-	// Ask sends a request to a peer, which handles it with Respond or EncodeResponse.
-	Ask func(ctx context.Context, server string, question []byte) ([]byte, error)
+	// SendRequest sends a request to a peer, which handles it with Respond or EncodeResponse.
+	SendRequest func(ctx context.Context, server string, question []byte) ([]byte, error)
 
 	Retention time.Duration    // minimum age of events before they are deleted; 0 keeps them forever
 	Now       func() time.Time // the wall clock
@@ -373,7 +373,7 @@ func (a *Archiver) hashOf(event, head uint64, hash string) (string, error) {
 	if expired := a.Archive.Checkpoint().Row; event == expired.Seq {
 		return expired.Hash, nil
 	}
-	events, err := a.Archive.Rows(event-1, 1, 1)
+	events, err := a.Archive.AuditEvents(event-1, 1, 1)
 	if err != nil || len(events) == 0 || events[0].Seq != event {
 		return "", err
 	}

@@ -149,7 +149,7 @@ func (a *Archiver) clear(why string) error {
 func (a *Archiver) requestEvents(id string, seq uint64) (got response, err error) {
 	ctx, cancel := context.WithTimeout(a.ctx, requestTimeout)
 	defer cancel()
-	body, err := a.cfg.Ask(ctx, id, append(binary.AppendUvarint(nil, seq), a.status.Load().epoch...))
+	body, err := a.cfg.SendRequest(ctx, id, append(binary.AppendUvarint(nil, seq), a.status.Load().epoch...))
 	if err != nil || string(body) == responseNotYet {
 		return response{notYet: err == nil}, err
 	}
@@ -201,7 +201,7 @@ func EncodeResponse(
 	var events []model.Written
 	var err error
 	if stored != nil {
-		events, err = stored.Rows(seq, maxResponseEvents, maxResponseBytes)
+		events, err = stored.AuditEvents(seq, maxResponseEvents, maxResponseBytes)
 	}
 	if newest != nil && (len(events) == 0 || events[0].Seq != seq+1) {
 		events = newest(seq, maxResponseEvents)

@@ -47,7 +47,7 @@ func (j *Journal) runCopyLoop(ctx context.Context) {
 func (j *Journal) copyFrom(ctx context.Context, server string) {
 	for ctx.Err() == nil {
 		requestCtx, cancel := context.WithTimeout(ctx, requestTimeout)
-		response, err := j.cfg.Ask(requestCtx, server, j.encodeRequest())
+		response, err := j.cfg.SendRequest(requestCtx, server, j.encodeRequest())
 		cancel()
 		if err != nil || !j.storeResponse(response) {
 			return
@@ -154,7 +154,7 @@ func (j *Journal) extendFile(name string, from int64, piece []byte) (payloads []
 	switch {
 	case len(piece) == 0, f != nil && f.size != from, f == nil && from != 0, f != nil && f == j.own:
 		return nil, nil
-	case j.size+int64(len(piece)) > j.cfg.Room:
+	case j.size+int64(len(piece)) > j.cfg.MaxBytes:
 		return nil, ErrFull
 	case f == nil:
 		if f, err = createNamed(j.cfg.Dir, name); err != nil {

@@ -33,14 +33,14 @@ const (
 
 // Config specifies where the files are stored and how peers are reached.
 type Config struct {
-	Dir    string        // directory of the files; created if it does not exist
-	Server string        // id of this server
-	Room   int64         // limit on the total size of the files in bytes; default 4 GiB
-	Log    *slog.Logger  // required
-	Every  time.Duration // interval for writing and copying; default 1 s
+	Dir      string        // directory of the files; created if it does not exist
+	Server   string        // id of this server
+	MaxBytes int64         // limit on the total size of the files in bytes; default 4 GiB
+	Log      *slog.Logger  // required
+	Every    time.Duration // interval for writing and copying; default 1 s
 
-	Peers func() []string // ids of the other servers
-	Ask   func(ctx context.Context, server string, question []byte) ([]byte, error)
+	Peers       func() []string // ids of the other servers
+	SendRequest func(ctx context.Context, server string, question []byte) ([]byte, error)
 
 	// Received is called with the records that another server appended, in the batches in which that server wrote them.
 	Received func(records []byte)
@@ -63,13 +63,13 @@ type Journal struct {
 	copied chan struct{} // closed after the first round of copying from all peers
 }
 
-// ErrFull means that the files have reached the size limit, Config.Room.
+// ErrFull means that the files have reached the size limit, Config.MaxBytes.
 var ErrFull = errors.New("the files of events on this disk have reached their size limit")
 
 // Open loads the existing files and starts copying those of other servers.
 func Open(cfg Config) (*Journal, error) {
-	if cfg.Room == 0 {
-		cfg.Room = 4 << 30
+	if cfg.MaxBytes == 0 {
+		cfg.MaxBytes = 4 << 30
 	}
 	if cfg.Every == 0 {
 		cfg.Every = writeEvery
@@ -105,7 +105,7 @@ func (j *Journal) Append(records []byte) error {
 	switch {
 	case len(records) > MaxRecords: // peers could not read this frame or any later one
 		return fmt.Errorf("a batch of %d bytes of events exceeds the journal's limit of %d", len(records), MaxRecords)
-	case j.size+int64(len(j.buffer)+len(records)) > j.cfg.Room:
+	case j.size+int64(len(j.buffer)+len(records)) > j.cfg.MaxBytes:
 		return ErrFull
 	}
 	if len(j.buffer)+len(records) > MaxRecords {
@@ -168,11 +168,11 @@ func (j *Journal) addSize(bytes int64) {
 	j.warned = true
 	const message = "the events of experiments and rollouts are near their size limit on this disk; beyond it, new events are lost when this server stops. " +
 		"End the oldest experiment or rollout that is no longer needed"
-	j.cfg.Log.Warn(message, "bytes", j.size, "room", j.cfg.Room)
+	j.cfg.Log.Warn(message, "bytes", j.size, "room", j.cfg.MaxBytes)
 }
 
 // nearlyFull reports whether more than 80 % of the size limit is used.
-func (j *Journal) nearlyFull() bool { return j.size > j.cfg.Room/5*4 }
+func (j *Journal) nearlyFull() bool { return j.size > j.cfg.MaxBytes/5*4 }
 
 // Copied returns a channel that is closed after the first round of copying from all peers.
 func (j *Journal) Copied() <-chan struct{} { return j.copied }

@@ -49,7 +49,7 @@ func (c *journalCluster) start(name string) *journal.Journal {
 		Peers: func() []string {
 			return slices.DeleteFunc(slices.Sorted(maps.Keys(c.dirs)), func(other string) bool { return other == name })
 		},
-		Ask: func(_ context.Context, server string, question []byte) ([]byte, error) {
+		SendRequest: func(_ context.Context, server string, question []byte) ([]byte, error) {
 			c.mu.Lock()
 			other := c.journals[server]
 			c.mu.Unlock()
@@ -165,7 +165,7 @@ func TestForget_DeletesOldFilesWithoutRecopying(t *testing.T) {
 func TestJournal_WarnsOnceWhenNearlyFull(t *testing.T) {
 	var log bytes.Buffer
 	j, err := journal.Open(journal.Config{
-		Dir: t.TempDir(), Server: "a", Room: 1000, Every: time.Hour, Log: slog.New(slog.NewTextHandler(&log, nil)),
+		Dir: t.TempDir(), Server: "a", MaxBytes: 1000, Every: time.Hour, Log: slog.New(slog.NewTextHandler(&log, nil)),
 		Peers: func() []string { return nil },
 	})
 	require.NoError(t, err)
@@ -179,7 +179,7 @@ func TestJournal_WarnsOnceWhenNearlyFull(t *testing.T) {
 
 func TestAppend_FailsWhenFull(t *testing.T) {
 	j, err := journal.Open(journal.Config{
-		Dir: t.TempDir(), Server: "a", Room: 10, Log: slog.New(slog.DiscardHandler), Peers: func() []string { return nil },
+		Dir: t.TempDir(), Server: "a", MaxBytes: 10, Log: slog.New(slog.DiscardHandler), Peers: func() []string { return nil },
 	})
 	require.NoError(t, err)
 	require.ErrorContains(t, j.Append(make([]byte, journal.MaxRecords+1)), "exceeds the journal's limit")

@@ -20,7 +20,7 @@ func startPort(t *testing.T, cluster, id string) (*Port, func() string) {
 	p := NewPort(t.Context(), Config{
 		Cluster: cluster, ClusterID: func() string { return "" }, ServerID: id, Listener: listener, Dial: dial,
 		Name: func(id string) string { return names[id] }, Heard: func(string) {}, Log: slog.New(slog.NewTextHandler(log, nil)),
-		Answer: func(context.Context, byte, []byte) []byte { return []byte{1} },
+		HandleRequest: func(context.Context, byte, []byte) []byte { return []byte{1} },
 	})
 	p.Serve()
 	t.Cleanup(func() {

@@ -28,11 +28,11 @@ type Config struct {
 	Listener net.Listener
 	Dial     func(address string, timeout time.Duration) (net.Conn, error)
 
-	Address func(serverID string) string                                 // returns a server's peer address, or "" if it is unknown
-	Name    func(serverID string) string                                 // returns a server's name, or ""; may be nil
-	Heard   func(serverID string)                                        // called when a server has connected
-	Answer  func(ctx context.Context, kind byte, question []byte) []byte // handles a request; returns nil if it is malformed or unknown
-	Log     *slog.Logger
+	Address       func(serverID string) string                                 // returns a server's peer address, or "" if it is unknown
+	Name          func(serverID string) string                                 // returns a server's name, or ""; may be nil
+	Heard         func(serverID string)                                        // called when a server has connected
+	HandleRequest func(ctx context.Context, kind byte, question []byte) []byte // handles a request; returns nil if it is malformed or unknown
+	Log           *slog.Logger
 }
 
 // Port is a server's peer port. Raft RPCs and peer requests share one listener, and the first byte of a connection selects between them.
@@ -210,7 +210,7 @@ func (p *Port) dispatch(conn net.Conn, protocol byte, from string) {
 		p.links.recordRequest(from, true)
 		s.serve(p.ctx, func(ctx context.Context, kind byte, body []byte) []byte {
 			p.links.recordRequest(from, false)
-			return p.cfg.Answer(ctx, kind, body)
+			return p.cfg.HandleRequest(ctx, kind, body)
 		})
 	}
 }

@@ -34,15 +34,15 @@ var errStoreClosed = errors.New("the log store is closed")
 //	no result after 2 s        the process exits           the process exits
 type GuardedLog struct {
 	raft.LogStore
-	Stable   raft.StableStore
-	Duration *prometheus.HistogramVec
-	Fail     func(error)   // reports a fatal error, after which the process exits
-	Isolate  func()        // closes the peer connections, so that a node with a hung disk loses leadership
-	MakeRoom func() bool   // called when the disk is full; returns true if the write should be retried
-	End      func()        // exits the calling goroutine, because Raft would panic on the error; if nil, Raft gets the error
-	Running  atomic.Bool   // raft is running and reads the log
-	Covered  func() uint64 // returns the last index that the newest snapshot covers
-	Absent   func()        // called while a term or vote is blocked on a full disk, during which this node cannot lead
+	Stable    raft.StableStore
+	Duration  *prometheus.HistogramVec
+	Fail      func(error)   // reports a fatal error, after which the process exits
+	Isolate   func()        // closes the peer connections, so that a node with a hung disk loses leadership
+	FreeSpace func() bool   // called when the disk is full; returns true if the write should be retried
+	End       func()        // exits the calling goroutine, because Raft would panic on the error; if nil, Raft gets the error
+	Running   atomic.Bool   // raft is running and reads the log
+	Covered   func() uint64 // returns the last index that the newest snapshot covers
+	Absent    func()        // called while a term or vote is blocked on a full disk, during which this node cannot lead
 
 	mu       sync.RWMutex
 	closed   bool           // new calls are rejected
@@ -125,7 +125,7 @@ func (l *GuardedLog) writeWatched(op string, do func() error) error {
 // entries are resent later. Raft panics if a term or vote cannot be written, so those writes block until there is space, and the node does
 // not participate meanwhile.
 func (l *GuardedLog) handleFullDisk(op string, do func() error, err error) error {
-	if l.MakeRoom() {
+	if l.FreeSpace() {
 		err = l.writeWatched(op, do)
 	}
 	for op == opSet && IsFull(err) && !l.isClosed() {

@@ -40,7 +40,7 @@ type Stores struct {
 	Stable    raft.StableStore // terms and votes
 	Snapshots raft.SnapshotStore
 	Files     Files        // identity, progress, addresses of other servers
-	Room      DiskSpace    // nil disables free space monitoring
+	DiskSpace DiskSpace    // nil disables free space monitoring
 	Close     func() error // may be nil
 	Lost      func() error // returns an error once the files are deleted or replaced; may be nil
 
@@ -95,7 +95,7 @@ func Open(dir string, requested LogKind, logger hclog.Logger) (stores *Stores, k
 	if err != nil {
 		return nil, "", err
 	}
-	stores = &Stores{Stable: checksummedStable{bolt}, Files: Directory(dir), Room: newDiskSpace(Directory(dir)), Close: bolt.Close}
+	stores = &Stores{Stable: checksummedStable{bolt}, Files: Directory(dir), DiskSpace: newDiskSpace(Directory(dir)), Close: bolt.Close}
 	// If a later step fails, close what is open. The stores are passed as an argument because the returns below set the result to nil.
 	defer func(opened *Stores) {
 		if err != nil {

@@ -129,28 +129,3 @@ func TestGoInstall_BuildsWorkingBinary(t *testing.T) {
 	require.Contains(t, c.run(bin, hoist, "version"), "v1.999.0")
 	c.run(c.dir, hoist, "validate", "examples/shop")
 }
-
-// controller-runtime compiles only with its own minor version of the Kubernetes libraries, so the SDK must not raise them.
-func TestGoGet_KeepsKubernetesLibrariesOfController(t *testing.T) {
-	const source = `package app
-
-import (
-	_ "github.com/hoistflags/hoist/transport/client"
-	_ "sigs.k8s.io/controller-runtime/pkg/cache"
-)
-`
-	c, app := newRepoClone(t), t.TempDir()
-	require.NoError(t, os.WriteFile(filepath.Join(app, "app.go"), []byte(source), 0o600))
-	c.run(app, "sh", "-ec", "go mod init example.com/app; go get sigs.k8s.io/controller-runtime/pkg/cache@v0.19.4")
-	before := c.moduleVersion(app, "k8s.io/client-go")
-
-	c.run(app, "go", "get", rootModule+"/transport/client@latest", ".")
-	require.Equal(t, before, c.moduleVersion(app, "k8s.io/client-go"))
-	require.Equal(t, before, c.moduleVersion(app, "k8s.io/apimachinery"))
-	c.run(app, "go", "list", "-deps", ".")
-	t.Run("compiles", func(t *testing.T) {
-		clone := *c
-		clone.T = t
-		clone.run(app, "go", "build", ".")
-	})
-}

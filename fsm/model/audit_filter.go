@@ -48,7 +48,7 @@ type AuditFinding struct {
 
 // AuditReport is the result of verifying the audit log's hash chain.
 type AuditReport struct {
-	Rows        uint64 // number of events verified
+	Events      uint64 // number of events verified
 	First, Last uint64 // sequence numbers of the first and last event read
 	Hash        string // hash of the last event
 	Findings    []AuditFinding

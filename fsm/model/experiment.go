@@ -219,7 +219,7 @@ type Experiment struct {
 	Revision  uint64            `json:"revision"`          // of the last change by an operator; new outcomes do not change it
 	Metrics   []MetricOutcomes  `json:"metrics,omitempty"` // the primary metric first; definitions as of the start
 	Rounds    []ExperimentRound `json:"rounds,omitempty"`
-	Places    []BucketRange     `json:"places,omitempty"` // its bucket ranges in the group, assigned at the start
+	Ranges    []BucketRange     `json:"places,omitempty"` // its bucket ranges in the group, assigned at the start
 	Intake    *Intake           `json:"intake,omitzero"`
 
 	// number of approvals that a change request for it needed and had; 0: it was started directly
@@ -241,7 +241,7 @@ type AudienceEdits struct {
 type ExperimentRound struct {
 	At     int64     `json:"at"`
 	Shares []Percent `json:"shares"` // weight of each arm
-	People []int64   `json:"people"` // users in each arm, as counted by the first per-user metric
+	Users  []int64   `json:"people"` // users in each arm, as counted by the first per-user metric
 }
 
 // Owner is the owner of the experiment's override.
@@ -293,7 +293,7 @@ func (e *Experiment) BeginRound(now int64) {
 	if left := int64(e.MinDuration) - e.Ran; left > 0 {
 		e.MinDurationEndsAt = now + left
 	}
-	r := ExperimentRound{At: now, People: make([]int64, len(e.Arms))}
+	r := ExperimentRound{At: now, Users: make([]int64, len(e.Arms))}
 	for _, arm := range e.Arms {
 		r.Shares = append(r.Shares, arm.Weight)
 	}
@@ -302,9 +302,9 @@ func (e *Experiment) BeginRound(now int64) {
 
 // With returns the round with the users of a block added.
 func (r ExperimentRound) With(arms []OutcomeCount) ExperimentRound {
-	r.People = slices.Clone(r.People)
+	r.Users = slices.Clone(r.Users)
 	for i, arm := range arms {
-		r.People[i] += arm.People
+		r.Users[i] += arm.Users
 	}
 	return r
 }

@@ -55,7 +55,7 @@ func FirstBuckets(ranges []BucketRange, share Percent) (first []BucketRange) {
 // audienceClause returns the clause that matches the users in the experiment's ranges of its group.
 func (e *Experiment) audienceClause() *evaluator.Clause {
 	c := &evaluator.Clause{Attribute: cmp.Or(e.SplitBy, "targetingKey"), Operator: evaluator.OpShare, Salt: e.Group}
-	for _, p := range e.Places {
+	for _, p := range e.Ranges {
 		c.Values = append(c.Values, evaluator.String(p.String()))
 	}
 	return c

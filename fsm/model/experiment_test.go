@@ -95,7 +95,7 @@ func TestExperiment_ServesItsStatedShare(t *testing.T) {
 		e := decode[model.Experiment](t, checkoutExperiment, fields)
 		assert.Equal(t, []model.Percent{want, model.All - want, 0}, []model.Percent{e.Share("new"), e.Share("old"), e.Share("off")}, fields)
 		assert.InDelta(t, sampleSize*int(want)/int(model.All), len(usersOfNew(t, e.Effect())), sampleError, fields)
-		assert.Equal(t, "old", servedTo(t, checkoutFlag(t, ""), "", model.Override{Seat: "default", Effect: e.Effect()}).Variant)
+		assert.Equal(t, "old", servedTo(t, checkoutFlag(t, ""), "", model.Override{Controls: "default", Effect: e.Effect()}).Variant)
 	}
 }
 
@@ -104,8 +104,8 @@ func TestExperimentGroup_IsMutuallyExclusive(t *testing.T) {
 	members := map[string]int{}
 	for _, key := range []string{"first", "second"} {
 		e := decode[model.Experiment](t, checkoutExperiment, `{"key":"`+key+`","state":"RUNNING","group":"shop"}`)
-		e.Places = model.FirstBuckets(model.FreeBuckets(taken), 40_000)
-		taken = append(taken, e.Places...)
+		e.Ranges = model.FirstBuckets(model.FreeBuckets(taken), 40_000)
+		taken = append(taken, e.Ranges...)
 		for _, user := range usersOfNew(t, e.Effect()) {
 			members[user]++
 			assert.Equal(t, 1, members[user], user)
@@ -144,13 +144,13 @@ func TestMetricOutcomes_AddBlocksAndKeepPeakOfEvidence(t *testing.T) {
 	m := model.MetricOutcomes{Arms: make([]model.OutcomeCount, 2), Evidence: make([]model.OutcomeProofs, 1)}
 	for _, worse := range []int64{5, -3} {
 		block := model.OutcomeBlock{
-			Arms:     []model.OutcomeCount{{People: 10}, {People: 20, Events: 2}},
+			Arms:     []model.OutcomeCount{{Users: 10}, {Users: 20, Events: 2}},
 			Evidence: []model.OutcomeEvidence{{Worse: worse}},
 		}
 		m, _ = m.With(block, start)
 	}
-	assert.Equal(t, []model.OutcomeCount{{People: 20}, {People: 40, Events: 4}}, m.Arms)
+	assert.Equal(t, []model.OutcomeCount{{Users: 20}, {Users: 40, Events: 4}}, m.Arms)
 	assert.Equal(t, model.OutcomeProof{Now: 2, Most: 5}, m.Evidence[0].Worse)
-	_, ok := m.With(model.OutcomeBlock{Arms: []model.OutcomeCount{{People: math.MaxInt64}}}, start)
+	_, ok := m.With(model.OutcomeBlock{Arms: []model.OutcomeCount{{Users: math.MaxInt64}}}, start)
 	assert.False(t, ok, "an overflow is rejected")
 }

@@ -100,7 +100,7 @@ const sampleSize, sampleError = 2000, 80
 // usersOfNew returns the users of a sample who get the variant new while an effect overrides the default of checkoutFlag.
 func usersOfNew(t testing.TB, effect *model.Effect) (users []string) {
 	t.Helper()
-	snapshot := snapshotOf(t, model.Effective(checkoutFlag(t, ""), []model.Override{{Seat: model.TargetDefault, Effect: effect}}))
+	snapshot := snapshotOf(t, model.Effective(checkoutFlag(t, ""), []model.Override{{Controls: model.TargetDefault, Effect: effect}}))
 	for i := range sampleSize {
 		if key := fmt.Sprint("user-", i); snapshot.Evaluate("checkout", evaluator.NewContext(key)).Variant == "new" {
 			users = append(users, key)

@@ -135,7 +135,7 @@ type MetricOutcomes struct {
 
 // OutcomeCount holds the totals of the users of one arm whose window has passed.
 type OutcomeCount struct {
-	People int64 `json:"people"`
+	Users  int64 `json:"people"`
 	Events int64 `json:"events,omitzero"` // for a rate: users with a yes; for a count or mean: users with any event
 	// sum of the users' values. Floats are only added here, which gives the same result on every CPU
 	Sum     float64 `json:"sum,omitzero"`
@@ -201,7 +201,7 @@ func (b *OutcomeBlock) Check(at string) evaluator.Problems {
 		problems = append(problems, ProblemAt(at+"/seq", "outcomes.seq", "blocks are numbered from 1")...)
 	}
 	for i, a := range b.Arms {
-		if a.People < 0 || a.Events < 0 || a.Events > a.People || a.Squares < 0 {
+		if a.Users < 0 || a.Events < 0 || a.Events > a.Users || a.Squares < 0 {
 			problems = append(problems, ProblemAt(fmt.Sprintf("%s/arms/%d", at, i), "outcomes.count",
 				"counts must not be negative, and events must not exceed users")...)
 		}
@@ -252,7 +252,7 @@ func (m MetricOutcomes) With(b OutcomeBlock, now int64) (MetricOutcomes, bool) {
 // Add returns the sum of both counts, or false if a sum overflows.
 func (c OutcomeCount) Add(more OutcomeCount) (OutcomeCount, bool) {
 	out := OutcomeCount{
-		People:      c.People + more.People,
+		Users:       c.Users + more.Users,
 		Events:      c.Events + more.Events,
 		Sum:         c.Sum + more.Sum,
 		Squares:     c.Squares + more.Squares,
@@ -260,5 +260,5 @@ func (c OutcomeCount) Add(more OutcomeCount) (OutcomeCount, bool) {
 		Covariate:   c.Covariate.add(more.Covariate),
 		Denominator: c.Denominator.add(more.Denominator),
 	}
-	return out, out.People >= c.People && !math.IsInf(out.Sum, 0) && !math.IsInf(out.Squares, 0)
+	return out, out.Users >= c.Users && !math.IsInf(out.Sum, 0) && !math.IsInf(out.Squares, 0)
 }

@@ -12,8 +12,8 @@ import (
 type Override struct {
 	Flag string `json:"flag"`
 	// "kill", "rollout/ID", "schedule/ID", or "schedule/" and the controlled part for a schedule from a file
-	Owner string `json:"owner"`
-	Seat  string `json:"seat,omitempty"` // the controlled part of the flag: default, rule:ID or enabled; empty for the kill switch
+	Owner    string `json:"owner"`
+	Controls string `json:"seat,omitempty"` // the controlled part of the flag: default, rule:ID or enabled; empty for the kill switch
 	// what the controlled part serves; immutable; nil for the kill switch and for a waiting schedule
 	Effect   *Effect `json:"effect,omitzero"`
 	Revision uint64  `json:"revision"`
@@ -98,11 +98,11 @@ func applyFlagEffects(f *evaluator.Flag, overrides []Override) *evaluator.Flag {
 //	served     rule beta: segment beta gets on,  default: 10 % on, 90 % off
 func applyServeEffects(f *evaluator.Flag, overrides []Override) *evaluator.Flag {
 	for _, x := range overrides {
-		if x.Effect == nil || x.Effect.Enabled != nil || x.Effect.Value != nil || ServeAt(f, x.Seat) == nil {
+		if x.Effect == nil || x.Effect.Enabled != nil || x.Effect.Value != nil || ServeAt(f, x.Controls) == nil {
 			continue
 		}
-		f = WithServe(f, x.Seat, x.Effect.Serve)
-		f.Rules = x.Effect.insertRingRules(f.Rules, x.Seat)
+		f = WithServe(f, x.Controls, x.Effect.Serve)
+		f.Rules = x.Effect.insertRingRules(f.Rules, x.Controls)
 	}
 	return f
 }

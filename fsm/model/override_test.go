@@ -13,13 +13,13 @@ const staffRule = `"rules":[{"id":"staff","if":[{"operator":"segment","values":[
 
 func TestEffective_AppliesOverrides(t *testing.T) {
 	servesNew := evaluator.Serve{Variant: "new"}
-	overridesDefault := model.Override{Seat: "default", Effect: &model.Effect{Serve: servesNew}}
+	overridesDefault := model.Override{Controls: "default", Effect: &model.Effect{Serve: servesNew}}
 	ring := &model.Effect{
 		Serve: evaluator.Serve{Variant: "old"},
 		Rings: []model.Ring{{Name: "staff", Segments: []string{"staff"}, Serve: servesNew}},
 	}
-	enables := model.Override{Seat: "enabled", Effect: &model.Effect{Enabled: new(true)}}
-	disables := model.Override{Seat: "enabled", Effect: &model.Effect{Enabled: new(false)}}
+	enables := model.Override{Controls: "enabled", Effect: &model.Effect{Enabled: new(true)}}
+	disables := model.Override{Controls: "enabled", Effect: &model.Effect{Enabled: new(false)}}
 	kill := model.Override{Owner: model.OwnerKill}
 	for name, c := range map[string]struct {
 		flag                  string
@@ -27,13 +27,13 @@ func TestEffective_AppliesOverrides(t *testing.T) {
 		wantStaff, wantOthers string
 	}{
 		"none":              {staffRule, nil, "off", "old"},
-		"waiting schedule":  {staffRule, []model.Override{{Seat: "default"}}, "off", "old"},
+		"waiting schedule":  {staffRule, []model.Override{{Controls: "default"}}, "off", "old"},
 		"default":           {staffRule, []model.Override{overridesDefault}, "off", "new"},
-		"rule":              {staffRule, []model.Override{{Seat: "rule:staff", Effect: overridesDefault.Effect}}, "new", "old"},
-		"removed rule":      {"", []model.Override{{Seat: "rule:staff", Effect: ring}}, "old", "old"},
-		"ring":              {"", []model.Override{{Seat: "default", Effect: ring}}, "new", "old"},
-		"ring after a rule": {staffRule, []model.Override{{Seat: "default", Effect: ring}}, "off", "old"},
-		"ring of a rule":    {staffRule, []model.Override{{Seat: "rule:staff", Effect: ring}}, "new", "old"},
+		"rule":              {staffRule, []model.Override{{Controls: "rule:staff", Effect: overridesDefault.Effect}}, "new", "old"},
+		"removed rule":      {"", []model.Override{{Controls: "rule:staff", Effect: ring}}, "old", "old"},
+		"ring":              {"", []model.Override{{Controls: "default", Effect: ring}}, "new", "old"},
+		"ring after a rule": {staffRule, []model.Override{{Controls: "default", Effect: ring}}, "off", "old"},
+		"ring of a rule":    {staffRule, []model.Override{{Controls: "rule:staff", Effect: ring}}, "new", "old"},
 		"disabled":          {`"enabled":false`, []model.Override{overridesDefault}, "off", "off"},
 		"enabled":           {`"enabled":false`, []model.Override{enables, overridesDefault}, "new", "new"},
 		"switched off":      {"", []model.Override{overridesDefault, disables}, "off", "off"},
@@ -79,7 +79,7 @@ func TestEffective_ScheduledValueKeepsRolloutOfConfig(t *testing.T) {
 	config := decode[evaluator.Flag](t, `{"key":"limit","kind":"config","type":"string","value":"old"}`)
 	rollout := &model.Effect{Serve: evaluator.Serve{Variant: model.ConfigCandidate}, Candidate: new(evaluator.String("new"))}
 	schedule := &model.Effect{Value: new(evaluator.String("scheduled"))}
-	f := model.Effective(config, []model.Override{{Seat: "default", Effect: rollout}, {Seat: "default", Effect: schedule}})
+	f := model.Effective(config, []model.Override{{Controls: "default", Effect: rollout}, {Controls: "default", Effect: schedule}})
 	assert.Equal(t, &rollout.Serve, f.Default)
 }
 

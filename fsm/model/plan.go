@@ -27,8 +27,8 @@ type Plan struct {
 	Flag        string `json:"flag"` // Key of the flag or config.
 	// Part of the flag that the rollout changes: `rule:ID` for the rule with that ID, or `default` for what the flag serves when no rule
 	// matches. Default: `default`.
-	Seat   string     `json:"seat,omitempty"`
-	Target PlanTarget `json:"target"` // The variant or value to roll out.
+	Controls string     `json:"seat,omitempty"`
+	Target   PlanTarget `json:"target"` // The variant or value to roll out.
 	// How users get the new variant: in rising percentages (`canary`, the default), one group of segments after another (`rings`), or all
 	// at once after a preview (`blueGreen`).
 	Strategy string `json:"strategy,omitempty"`
@@ -194,7 +194,7 @@ const (
 type RollbackWindow struct {
 	// How many completed rollouts before the newest one count as recent. For example, if rollouts of the variants a, b and c completed in
 	// this order, the value 1 lets a rollout of b skip its steps, but not a rollout of a.
-	Landings int `json:"landings"`
+	Completions int `json:"landings"`
 }
 
 // Analysis configures the background analysis, the dry-run metrics, and the arguments of all metric templates.

@@ -47,12 +47,12 @@ func (p *Plan) Check() evaluator.Problems {
 	} else if p.Target.Variant != "" {
 		c.add("/target", "plan.both", "give a variant for a flag or a value for a config, not both")
 	}
-	if rule, ok := strings.CutPrefix(p.Seat, TargetRule); p.Seat != "" && p.Seat != TargetDefault && (!ok || !ValidKey(rule)) {
-		c.add("/seat", "plan.seat", "invalid flag part %q: expected default or rule:ID", p.Seat)
+	if rule, ok := strings.CutPrefix(p.Controls, TargetRule); p.Controls != "" && p.Controls != TargetDefault && (!ok || !ValidKey(rule)) {
+		c.add("/seat", "plan.seat", "invalid flag part %q: expected default or rule:ID", p.Controls)
 	}
 	c.oneOf("/onFailure", p.OnFailure, OnRollback, OnPause)
 	c.oneOf("/onDeadline", p.OnDeadline, OnNone, OnPause, OnRollback)
-	if p.RollbackWindow != nil && (p.RollbackWindow.Landings < 1 || p.RollbackWindow.Landings > 100) {
+	if p.RollbackWindow != nil && (p.RollbackWindow.Completions < 1 || p.RollbackWindow.Completions > 100) {
 		c.add("/rollbackWindow/landings", "plan.window", "from 1 to 100 rollouts")
 	}
 	c.checkNotify()

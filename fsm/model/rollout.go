@@ -14,7 +14,7 @@ type Rollout struct {
 	ID        string `json:"id"`
 	Name      string `json:"name"`
 	Flag      string `json:"flag"`
-	Seat      string `json:"seat"`      // the controlled part of the flag: TargetDefault, or TargetRule and a rule ID
+	Controls  string `json:"seat"`      // the controlled part of the flag: TargetDefault, or TargetRule and a rule ID
 	Candidate string `json:"candidate"` // the variant that is rolled out
 	Stable    string `json:"stable"`    // the variant that the controlled part declares, alone or in Split beside the candidate
 	Phase     Phase  `json:"phase"`
@@ -140,7 +140,7 @@ type Event struct {
 	Revision uint64         `json:"revision"`
 	At       int64          `json:"at"`
 	Kind     string         `json:"kind"`
-	Move     RolloutAction  `json:"move"`
+	Action   RolloutAction  `json:"move"`
 	Actor    Actor          `json:"actor"`
 	Attempt  int            `json:"attempt"`
 	Step     int            `json:"step"`              // step after the transition
@@ -152,7 +152,7 @@ type Event struct {
 	Rule     string         `json:"rule,omitempty"`    // the controller's decision rule
 	Why      string         `json:"why,omitempty"`     // human-readable reason
 	Override bool           `json:"override,omitzero"` // an operator overrode the plan or the analysis
-	Was      *PreviousState `json:"was,omitzero"`      // the state before the transition; nil for the first event
+	Previous *PreviousState `json:"was,omitzero"`      // the state before the transition; nil for the first event
 	Evidence []Evidence     `json:"evidence,omitempty"`
 }
 
@@ -280,7 +280,7 @@ func (r *Rollout) EvidenceMissing() []string {
 
 // NewRollout returns a rollout of a plan. The caller must set its ID and the actor who starts it.
 func NewRollout(p *Plan, place, stable string) *Rollout {
-	return &Rollout{Name: p.Name, Flag: p.Flag, Seat: place, Candidate: p.Target.Candidate(), Stable: stable, plan: newPlanRecord(p)}
+	return &Rollout{Name: p.Name, Flag: p.Flag, Controls: place, Candidate: p.Target.Candidate(), Stable: stable, plan: newPlanRecord(p)}
 }
 
 func newPlanRecord(p *Plan) *planRecord {

@@ -40,7 +40,7 @@ func (t PlanTarget) ServedBy(f *evaluator.Flag, place string) bool {
 func (r *Rollout) Completed(f *evaluator.Flag) *evaluator.Flag {
 	value := r.Plan().Target.Value
 	if value == nil {
-		return WithServe(f, r.Seat, evaluator.Serve{Variant: r.Candidate})
+		return WithServe(f, r.Controls, evaluator.Serve{Variant: r.Candidate})
 	}
 	out := *f
 	out.Value = value

@@ -12,7 +12,7 @@ import (
 )
 
 func (d *rolloutDriver) override() model.Override {
-	return model.Override{Owner: d.Owner(), Seat: d.Seat, Effect: d.Effect(nil)}
+	return model.Override{Owner: d.Owner(), Controls: d.Controls, Effect: d.Effect(nil)}
 }
 
 func TestRolloutEffect_RaiseKeepsEarlierUsers(t *testing.T) {
@@ -82,8 +82,8 @@ func TestConfigRollout_ReachesCallersWithoutKeyLast(t *testing.T) {
 	d.mustRun("advance, promote")
 	assert.Equal(t, []string{"candidate", "60s"}, served(""))
 
-	assert.False(t, d.Plan().Target.ServedBy(config, d.Seat))
-	assert.True(t, d.Plan().Target.ServedBy(d.Completed(config), d.Seat))
+	assert.False(t, d.Plan().Target.ServedBy(config, d.Controls))
+	assert.True(t, d.Plan().Target.ServedBy(d.Completed(config), d.Controls))
 	assert.Equal(t, "60s", servedTo(t, d.Completed(config), "").Value.AsString())
 }
 

@@ -107,11 +107,11 @@ func (d *rolloutDriver) run(script string) error {
 		case verb == "measure":
 			d.measure(0, argument)
 		case verb == "open" || verb == "close":
-			transition := model.BeginTransition(d.context("leader"), model.ActionRequest{Move: model.RolloutActionGates}, d.Rollout)
+			transition := model.BeginTransition(d.context("leader"), model.ActionRequest{Action: model.RolloutActionGates}, d.Rollout)
 			transition.ObserveGates([]model.GateObservation{{Name: argument, Open: verb == "open", Why: "observed"}})
 			d.store(transition, "leader")
 		default:
-			request := model.ActionRequest{Move: model.RolloutAction(verb), Pause: model.Reason(argument)}
+			request := model.ActionRequest{Action: model.RolloutAction(verb), Pause: model.Reason(argument)}
 			if err := d.act(request, cmp.Or(by, "operator")); err != nil {
 				return err
 			}
@@ -128,11 +128,11 @@ func (d *rolloutDriver) mustRun(script string) *rolloutDriver {
 
 func (d *rolloutDriver) act(request model.ActionRequest, by string) error {
 	table := model.ActionTable{Rollout: d.Rollout, Version: d.version}
-	if table.Settled(request.Move, user(by), request.Reason) {
+	if table.Settled(request.Action, user(by), request.Reason) {
 		return nil
 	}
-	if request.Move.Known() && !table.Allows(request.Move) {
-		return d.Illegal(request.Move, "")
+	if request.Action.Known() && !table.Allows(request.Action) {
+		return d.Illegal(request.Action, "")
 	}
 	transition := model.BeginTransition(d.context(by), request, d.Rollout)
 	if err := transition.Execute(request); err != nil {

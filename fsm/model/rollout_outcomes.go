@@ -48,7 +48,7 @@ func (c *Comparison) beginRound(weight Percent, now int64) {
 	c.Rounds = append(slices.Clip(c.Rounds), ExperimentRound{
 		At:     now,
 		Shares: []Percent{All - weight, weight},
-		People: make([]int64, 2),
+		Users:  make([]int64, 2),
 	})
 	if c.StartVersion >= stateversion.WeightTests {
 		c.resetWeightOutcomes()

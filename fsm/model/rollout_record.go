@@ -122,10 +122,10 @@ func ChainEvents(records [][]byte) string {
 // RolloutBefore reconstructs the rollout as it was before an event. p is the original plan or a different one, whose metrics are then
 // matched by name. It returns false for the first event, which has no earlier state.
 func RolloutBefore(p *Plan, e *Event) (*Rollout, bool) {
-	if e.Was == nil {
+	if e.Previous == nil {
 		return nil, false
 	}
-	w := e.Was
+	w := e.Previous
 	r := &Rollout{
 		Candidate: p.Target.Candidate(),
 		Flag:      p.Flag,

@@ -56,9 +56,9 @@ func TestRolloutBefore_JudgesMeasurementsByAnotherPlan(t *testing.T) {
 }
 
 func TestEvent_HoldsWaitsOnlyIfDecisionDependsOnThem(t *testing.T) {
-	assert.Zero(t, startRollout(t, twoHolds).mustRun("advance, pause by ann, resume").lastEvent().Was.Version)
+	assert.Zero(t, startRollout(t, twoHolds).mustRun("advance, pause by ann, resume").lastEvent().Previous.Version)
 
-	was := startRollout(t, twoHolds).mustRun("advance, pause by ann, pause by bob, resume").lastEvent().Was
+	was := startRollout(t, twoHolds).mustRun("advance, pause by ann, pause by bob, resume").lastEvent().Previous
 	assert.Equal(t, newestVersion, was.Version)
 	assert.Len(t, was.Waits, 2)
 }

@@ -121,7 +121,7 @@ func TestProgressDeadline_RestartsWhenDataReturnsUnlessFrozen(t *testing.T) {
 func TestRollout_WaitsOnlyWhilePaused(t *testing.T) {
 	d := startRollout(t, `"steps":[{"hold":{}}]`)
 	require.Len(t, d.Waiting(), 1)
-	replayed, _ := model.RolloutBefore(d.Plan(), &model.Event{Was: &model.PreviousState{Phase: model.PhaseProgressing}})
+	replayed, _ := model.RolloutBefore(d.Plan(), &model.Event{Previous: &model.PreviousState{Phase: model.PhaseProgressing}})
 	assert.Empty(t, replayed.Waiting())
 }
 
@@ -141,11 +141,11 @@ func TestPlanTarget_EqualComparesVariantsAndValues(t *testing.T) {
 
 func TestEffective_ServesCandidateValueOnlyForConfigRollout(t *testing.T) {
 	config := decode[evaluator.Flag](t, `{"key":"limit","kind":"config","type":"number","value":1}`)
-	scheduled := model.Override{Seat: model.TargetDefault, Effect: &model.Effect{Value: new(evaluator.Number(2))}}
+	scheduled := model.Override{Controls: model.TargetDefault, Effect: &model.Effect{Value: new(evaluator.Number(2))}}
 	assert.Equal(t, evaluator.Number(2), servedTo(t, config, "ann", scheduled).Value)
 	assert.Equal(t, evaluator.KindConfig, model.Effective(config, []model.Override{scheduled}).Kind)
 
-	rollout := model.Override{Seat: model.TargetDefault, Effect: &model.Effect{
+	rollout := model.Override{Controls: model.TargetDefault, Effect: &model.Effect{
 		Serve: evaluator.Serve{Variant: model.ConfigCandidate}, Candidate: new(evaluator.Number(3)),
 	}}
 	assert.Equal(t, evaluator.Number(3), servedTo(t, config, "ann", rollout).Value)

@@ -35,7 +35,7 @@ type RolloutRules interface {
 
 // ActionRequest is an action requested by an operator or the controller.
 type ActionRequest struct {
-	Move   RolloutAction
+	Action RolloutAction
 	Pause  Reason // the pause reason, for RolloutActionHold
 	Rule   string // the controller's decision rule
 	Reason string // human-readable reason
@@ -65,14 +65,14 @@ func BeginTransition(in TransitionContext, c ActionRequest, old *Rollout) *Trans
 			r.PausedAt = 0
 		}
 	}
-	return &Transition{context: in, Old: old, Rollout: &r, Event: Event{Kind: string(c.Move), Move: c.Move, Rule: c.Rule, Why: c.Reason}}
+	return &Transition{context: in, Old: old, Rollout: &r, Event: Event{Kind: string(c.Action), Action: c.Action, Rule: c.Rule, Why: c.Reason}}
 }
 
 // BeginRollout starts a new rollout, which the caller has initialised. If atOnce is not empty, the candidate is known to be good, and the
 // rollout completes immediately with atOnce as the reason.
 func BeginRollout(in TransitionContext, r *Rollout, atOnce string) (*Transition, error) {
 	r.Attempt = 1
-	m := &Transition{context: in, Rollout: r, Event: Event{Move: RolloutActionStart, Kind: EventStep, Why: atOnce}}
+	m := &Transition{context: in, Rollout: r, Event: Event{Action: RolloutActionStart, Kind: EventStep, Why: atOnce}}
 	if atOnce == "" {
 		m.restart()
 		return m, nil
@@ -84,7 +84,7 @@ func BeginRollout(in TransitionContext, r *Rollout, atOnce string) (*Transition,
 // Execute executes the action, or returns why it is not allowed. The rules of state version 1 remain next to those guarded by
 // allowsMultipleWaits, because old log entries are replayed.
 func (t *Transition) Execute(c ActionRequest) error {
-	switch c.Move {
+	switch c.Action {
 	case RolloutActionAdvance:
 		return t.advance(c)
 	case RolloutActionPromote, RolloutActionSkip:
@@ -95,7 +95,7 @@ func (t *Transition) Execute(c ActionRequest) error {
 		return t.promoteFull(c)
 	case RolloutActionComplete:
 		if t.Rollout.Step < len(t.Rollout.plan.steps)-1 {
-			return t.Rollout.Illegal(c.Move, "its last step is not done")
+			return t.Rollout.Illegal(c.Action, "its last step is not done")
 		}
 		if err := t.checkStepDone(c); err != nil {
 			return err
@@ -109,13 +109,13 @@ func (t *Transition) Execute(c ActionRequest) error {
 		t.pauseV1(ReasonManual)
 	case RolloutActionHold:
 		if c.Pause.Rank() < ReasonNoData.Rank() {
-			return t.Rollout.illegalActionError(c.Move, textf("invalid pause reason %q", c.Pause))
+			return t.Rollout.illegalActionError(c.Action, textf("invalid pause reason %q", c.Pause))
 		}
 		if t.allowsMultipleWaits() {
 			return t.pauseForEvidence(c)
 		}
 		if t.Rollout.Phase == PhasePaused && c.Pause.Rank() <= t.Rollout.Reason.Rank() {
-			return t.Rollout.Illegal(c.Move, "it is paused for that already, or for a more serious reason")
+			return t.Rollout.Illegal(c.Action, "it is paused for that already, or for a more serious reason")
 		}
 		t.pauseV1(c.Pause)
 	case RolloutActionContinue:
@@ -173,7 +173,7 @@ func (t *Transition) DropPreview() { t.Rollout.Previewed, t.Rollout.Rings = fals
 // advance enters the next step for the controller, provided that checkStepDone passes.
 func (t *Transition) advance(c ActionRequest) error {
 	if t.Rollout.Step >= len(t.Rollout.plan.steps)-1 {
-		return t.Rollout.Illegal(c.Move, "it is the last step; after it the rollout completes")
+		return t.Rollout.Illegal(c.Action, "it is the last step; after it the rollout completes")
 	}
 	if err := t.checkStepDone(c); err != nil {
 		return err
@@ -185,18 +185,18 @@ func (t *Transition) advance(c ActionRequest) error {
 // checkStepDone returns an error if the step is unfinished, or if a hold has elapsed without enough successful measurements.
 func (t *Transition) checkStepDone(c ActionRequest) error {
 	if !t.Rollout.StepDone(t.context.Now) && !t.Rollout.CanPromoteEarly() {
-		return t.Rollout.Illegal(c.Move, "the step is not done")
+		return t.Rollout.Illegal(c.Action, "the step is not done")
 	}
 	// Evaluate the gates again: their inputs may have changed without changing this rollout's revision.
 	if gates := EvaluateGates(t.Rollout, t.context.Facts, nil); !gates.Open() {
-		return t.Rollout.Illegal(c.Move, gates.String())
+		return t.Rollout.Illegal(c.Action, gates.String())
 	}
 	if s := t.Rollout.Current(); s != nil && s.Hold != nil {
 		if missing := t.Rollout.EvidenceMissing(); len(missing) > 0 {
-			return t.Rollout.illegalActionError(c.Move, textf("%v has not succeeded since the last raise", missing))
+			return t.Rollout.illegalActionError(c.Action, textf("%v has not succeeded since the last raise", missing))
 		}
 		if withErrors := t.Rollout.MetricsWithErrors(); t.allowsMultipleWaits() && len(withErrors) > 0 {
-			return t.Rollout.illegalActionError(c.Move, textf("%v had more errors than successes", withErrors))
+			return t.Rollout.illegalActionError(c.Action, textf("%v had more errors than successes", withErrors))
 		}
 	}
 	return nil
@@ -226,10 +226,10 @@ func (t *Transition) promote(c ActionRequest) error {
 			t.overrideRunsWithErrors()
 		}
 	}
-	if t.Rollout.PromoteShortensHold() || len(t.Rollout.Gates) > 0 || c.Move == RolloutActionSkip {
+	if t.Rollout.PromoteShortensHold() || len(t.Rollout.Gates) > 0 || c.Action == RolloutActionSkip {
 		t.Event.Override = true
 	}
-	if c.Move == RolloutActionSkip { // omit the next step
+	if c.Action == RolloutActionSkip { // omit the next step
 		return t.goToStep(t.Rollout.Step + 2)
 	}
 	if t.context.IsForecast {
@@ -254,7 +254,7 @@ func (t *Transition) approve(c ActionRequest) error {
 	by := t.context.Actor
 	same := func(a Actor) bool { return SameApproverIn(t.context.Version, a, by) }
 	retried := func(e Event) bool {
-		return e.Move == RolloutActionRetry && e.Attempt == t.Rollout.Attempt && same(e.Actor)
+		return e.Action == RolloutActionRetry && e.Attempt == t.Rollout.Attempt && same(e.Actor)
 	}
 	if same(t.Rollout.By) || t.Rollout.RetriedBy != (Actor{}) && same(t.Rollout.RetriedBy) ||
 		slices.ContainsFunc(t.Rollout.events, retried) {
@@ -264,7 +264,7 @@ func (t *Transition) approve(c ActionRequest) error {
 	// Earlier approvers may have lost the permission.
 	t.Rollout.Approvals = slices.DeleteFunc(slices.Clone(t.Rollout.Approvals), func(a Actor) bool { return !t.context.MayApprove(a) })
 	if slices.ContainsFunc(t.Rollout.Approvals, same) {
-		return t.Rollout.Illegal(c.Move, "you have approved it already")
+		return t.Rollout.Illegal(c.Action, "you have approved it already")
 	}
 	t.Rollout.Approvals = append(t.Rollout.Approvals, by)
 	t.Event.Kind = EventApproved
@@ -369,7 +369,7 @@ func (t *Transition) PendingEvent() Event {
 	}
 	if t.Old != nil {
 		e.From = t.Old.Step
-		e.Was, e.Evidence = newPreviousState(t.Old, &t.context), evidenceOf(t.Old)
+		e.Previous, e.Evidence = newPreviousState(t.Old, &t.context), evidenceOf(t.Old)
 	}
 	return e
 }

@@ -116,7 +116,7 @@ func (t *Transition) removeWait(reason Reason) {
 // releaseWaits ends every resumable wait, except that the wait for data remains while a metric has none. If the action is not a resume, the
 // event is marked as an override.
 func (t *Transition) releaseWaits() {
-	t.Event.Override = t.Event.Override || t.Event.Move != RolloutActionResume && len(t.Rollout.Waits) > 0
+	t.Event.Override = t.Event.Override || t.Event.Action != RolloutActionResume && len(t.Rollout.Waits) > 0
 	lacksData := len(t.Rollout.MetricsWithoutData()) > 0
 	t.Rollout.Waits = slices.DeleteFunc(t.Rollout.Waits, func(w Wait) bool {
 		return w.resumable() && !(lacksData && w.Reason == ReasonNoData)
@@ -172,7 +172,7 @@ func (t *Transition) setEventKind() {
 // pauseForEvidence pauses the rollout because of measurements.
 func (t *Transition) pauseForEvidence(c ActionRequest) error {
 	if t.Rollout.WaitsFor(c.Pause) {
-		return t.Rollout.Illegal(c.Move, "it is already paused for that reason")
+		return t.Rollout.Illegal(c.Action, "it is already paused for that reason")
 	}
 	t.addWait(c.Pause, c.Reason)
 	return nil

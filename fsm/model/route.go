@@ -62,8 +62,8 @@ type RouteOutput struct {
 	Note     string       `json:"note,omitempty"`    // how the proxy's routing differs from the flag
 	At       int64        `json:"at,omitzero"`       // when it was reported
 
-	Keeps   string        `json:"keeps,omitempty"`  // KeepsUsers, KeepsSessions or KeepsShare; empty if unknown
-	Traffic *RouteTraffic `json:"traffic,omitzero"` // set only while a rollout uses it, and if the proxy has counters
+	Stickiness string        `json:"keeps,omitempty"`  // KeepsUsers, KeepsSessions or KeepsShare; empty if unknown
+	Traffic    *RouteTraffic `json:"traffic,omitzero"` // set only while a rollout uses it, and if the proxy has counters
 
 	// HasTarget reports for each target of the route whether the proxy has it. A target is absent if the edge cannot tell.
 	HasTarget map[string]bool `json:"hasTarget,omitempty"`
@@ -150,8 +150,8 @@ func (o *RouteOutput) Check(at string) evaluator.Problems {
 	for _, target := range slices.Sorted(maps.Keys(o.HasTarget)) {
 		problems = append(problems, CheckKey(at+"/hasTarget", target)...)
 	}
-	if o.Keeps != "" {
-		problems = append(problems, CheckKey(at+"/keeps", o.Keeps)...)
+	if o.Stickiness != "" {
+		problems = append(problems, CheckKey(at+"/keeps", o.Stickiness)...)
 	}
 	if o.Traffic != nil {
 		problems = append(problems, o.Traffic.check(at+"/traffic")...)
@@ -184,7 +184,7 @@ func (o *RouteOutput) Lacks(since uint64) string {
 func (o *RouteOutput) Same(other RouteOutput) bool {
 	return o.Name == other.Name && o.Kind == other.Kind && o.Revision == other.Revision &&
 		o.Problem == other.Problem && o.Note == other.Note && maps.Equal(o.HasTarget, other.HasTarget) &&
-		o.Keeps == other.Keeps && slices.Equal(o.Shares, other.Shares) && o.Traffic.equal(other.Traffic)
+		o.Stickiness == other.Stickiness && slices.Equal(o.Shares, other.Shares) && o.Traffic.equal(other.Traffic)
 }
 
 // Output returns the index of the named output. If it has not reported, ok is false and at is its insertion point.

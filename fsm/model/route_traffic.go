@@ -93,7 +93,7 @@ func (c *planChecker) checkTraffic(at string, m *Metric) {
 	if m.Scope != "" {
 		c.add(at+"/scope", "plan.scope", "traffic is always counted by variant; leave scope out")
 	}
-	if c.plan.Seat != "" && c.plan.Seat != TargetDefault {
+	if c.plan.Controls != "" && c.plan.Controls != TargetDefault {
 		c.add(at+"/traffic", "plan.traffic", "proxies follow the default of a flag, and this plan controls a rule; use another provider")
 	}
 }

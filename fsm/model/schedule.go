@@ -77,8 +77,8 @@ type Schedule struct {
 	Zone string `json:"zone,omitempty"` // IANA time zone.
 	// If true, a one-time schedule edits the flag's definition permanently. Otherwise it overrides what the flag serves, and leaves the
 	// definition unchanged.
-	Land     bool              `json:"land,omitzero"`
-	Metadata map[string]string `json:"metadata,omitempty"`
+	Permanent bool              `json:"land,omitzero"`
+	Metadata  map[string]string `json:"metadata,omitempty"`
 
 	// Key of the user whom the action REMOVE_TARGET removes from the flag's individually targeted users.
 	TargetingKey string `json:"targetingKey,omitempty"`

@@ -57,7 +57,7 @@ func checkLevels(s *Schedule) evaluator.Problems {
 	if s.Variant == s.Base {
 		problems = append(problems, ProblemAt("/schedule/base", "schedule.base", "base and variant must differ")...)
 	}
-	if s.ID+s.Name+s.Start+s.End+s.Cron != "" || s.Land || s.Value != nil || s.Weight != 0 {
+	if s.ID+s.Name+s.Start+s.End+s.Cron != "" || s.Permanent || s.Value != nil || s.Weight != 0 {
 		problems = append(problems, ProblemAt("/schedule/action", "schedule.action",
 			"a schedule with an id, name, time, cron, value or weight needs an action: ENABLE, DISABLE, SET_VALUE or SET_PERCENTAGE")...)
 	}
@@ -122,7 +122,7 @@ func checkTargetEnd(s *Schedule) evaluator.Problems {
 	switch isEnd := s.Action == ActionRemoveTarget; {
 	case isEnd != (s.TargetingKey != ""):
 		return ProblemAt("/schedule/targetingKey", "schedule.target", "REMOVE_TARGET needs a targeting key, and no other action takes one")
-	case isEnd && (!s.Land || s.Rule+s.Variant+s.Base != "" || s.Value != nil):
+	case isEnd && (!s.Permanent || s.Rule+s.Variant+s.Base != "" || s.Value != nil):
 		return ProblemAt("/schedule/action", "schedule.target", "REMOVE_TARGET is permanent, and takes no rule, variant or value")
 	}
 	return CheckText("/schedule/targetingKey", s.TargetingKey, MaxName)
@@ -147,7 +147,7 @@ func checkTimes(s *Schedule) evaluator.Problems {
 		problems = append(problems, ProblemAt("/schedule/cron", "schedule.cron",
 			"a cron expression has five fields: minute, hour, day of month, month, day of week")...)
 	}
-	if s.Land && (s.Cron != "" || s.End != "") {
+	if s.Permanent && (s.Cron != "" || s.End != "") {
 		problems = append(problems, ProblemAt("/schedule/land", "schedule.land",
 			"only a one-time schedule can be permanent, not a window or a recurring schedule")...)
 	}

@@ -90,7 +90,7 @@ func TestSchedule_HasEffectUnlessWaitingOrSuspended(t *testing.T) {
 		{`"action":"SET_PERCENTAGE","variant":"new","base":"old","weight":99999`, running, "old"}, // a split needs a key
 	} {
 		s := decode[model.Schedule](t, oneTimeSchedule, "{"+c.schedule+"}")
-		override := model.Override{Owner: s.Owner(), Seat: s.RolloutTarget(), Effect: s.EffectAt(&c.progress)}
+		override := model.Override{Owner: s.Owner(), Controls: s.RolloutTarget(), Effect: s.EffectAt(&c.progress)}
 		assert.Equal(t, c.want, servedTo(t, checkoutFlag(t, staffRule), "", override).Variant, c)
 	}
 }

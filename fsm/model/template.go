@@ -32,7 +32,7 @@ const (
 func (t *PlanTemplate) PlanFor(flag, place string, target PlanTarget) *Plan {
 	p := *t.Plan
 	target.By = cmp.Or(target.By, p.Target.By)
-	p.Name, p.Flag, p.Seat, p.Target = TemplatePlanName(flag), flag, place, target
+	p.Name, p.Flag, p.Controls, p.Target = TemplatePlanName(flag), flag, place, target
 	p.Analysis.Args = maps.Clone(p.Analysis.Args)
 	return &p
 }
@@ -48,7 +48,7 @@ func (t *PlanTemplate) Example() *Plan {
 // Yields reports whether p is the template's plan, unchanged except for what it rolls out. Other arguments or another bucketing attribute
 // make it a different plan, because they can point the metrics at other users than those who get the candidate.
 func (t *PlanTemplate) Yields(p *Plan) bool {
-	want := t.PlanFor(p.Flag, p.Seat, PlanTarget{Variant: p.Target.Variant, Value: p.Target.Value})
+	want := t.PlanFor(p.Flag, p.Controls, PlanTarget{Variant: p.Target.Variant, Value: p.Target.Value})
 	return slices.Equal(MustEncode(want), MustEncode(p))
 }
 
@@ -63,7 +63,7 @@ func (t *PlanTemplate) Check() evaluator.Problems {
 		path string
 		set  bool
 	}{
-		{"/name", p.Name != ""}, {"/environment", p.Environment != ""}, {"/flag", p.Flag != ""}, {"/controls", p.Seat != ""},
+		{"/name", p.Name != ""}, {"/environment", p.Environment != ""}, {"/flag", p.Flag != ""}, {"/controls", p.Controls != ""},
 		{"/target/variant", p.Target.Variant != ""}, {"/target/value", p.Target.Value != nil},
 	} {
 		if field.set {

@@ -23,7 +23,7 @@ func TestPlanTemplateCheck_NamesInvalidField(t *testing.T) {
 		"/plan/name":           func(p *model.Plan) { p.Name = "release" },
 		"/plan/environment":    func(p *model.Plan) { p.Environment = "dev" },
 		"/plan/flag":           func(p *model.Plan) { p.Flag = "checkout" },
-		"/plan/controls":       func(p *model.Plan) { p.Seat = "rule:beta" },
+		"/plan/controls":       func(p *model.Plan) { p.Controls = "rule:beta" },
 		"/plan/target/variant": func(p *model.Plan) { p.Target.Variant = "new" },
 		"/plan/target/value":   func(p *model.Plan) { p.Target.Value = new(evaluator.String("new")) },
 	} {

@@ -71,7 +71,7 @@ func breakdownMismatches(x *model.Experiment) (groups []groupMismatch) {
 	for _, g := range earliest.Breakdown {
 		counts := make([]int64, len(g.Arms))
 		for i, arm := range g.Arms {
-			counts[i] = arm.People
+			counts[i] = arm.Users
 		}
 		if split := checkExposureRatio(counts, weightsOf(x)); split.P*float64(len(earliest.Breakdown)) < mismatchPValue {
 			groups = append(groups, groupMismatch{g.Attribute + " " + groupText(g.BreakdownKey), users(g.Arms), split})
@@ -106,7 +106,7 @@ func groupText(g model.BreakdownKey) string {
 
 func users(arms []model.OutcomeCount) (sum int64) {
 	for _, arm := range arms {
-		sum += arm.People
+		sum += arm.Users
 	}
 	return sum
 }

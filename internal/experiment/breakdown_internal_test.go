@@ -27,7 +27,7 @@ func TestBreakdownMismatches_FalseAlarms(t *testing.T) {
 			for range 250 {
 				arm := random.IntN(2)
 				for attribute := range 3 {
-					m.Breakdown[attribute*values+random.IntN(1+random.IntN(values))].Arms[arm].People++
+					m.Breakdown[attribute*values+random.IntN(1+random.IntN(values))].Arms[arm].Users++
 				}
 			}
 			if len(breakdownMismatches(x)) > 0 {

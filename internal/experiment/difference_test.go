@@ -18,7 +18,7 @@ func treatmentDifference(x *model.Experiment) *experiment.Difference {
 
 func TestDifference_FewEventsAndNoVariance(t *testing.T) {
 	spent := func(users int64, each ...float64) model.OutcomeCount { // pairs of a number of users and their value
-		c := model.OutcomeCount{People: users}
+		c := model.OutcomeCount{Users: users}
 		for i := 0; i < len(each); i += 2 {
 			c.Events, c.Sum, c.Squares = c.Events+int64(each[i]), c.Sum+each[i]*each[i+1], c.Squares+each[i]*each[i+1]*each[i+1]
 		}
@@ -79,7 +79,7 @@ func TestDifference_LatchesWithItsIntervalAndPValue(t *testing.T) {
 	later.Latest, later.Faded = nil, false
 	require.Equal(t, decided, later)
 	require.Regexp(t, `^blue is better: sales \+50.0 % \(33.5 to 68.8\) at 95 % confidence; latest: -0.4 % .*has faded`,
-		experiment.Of(x, hourMillis).Words)
+		experiment.Of(x, hourMillis).Summary)
 
 	addBlockToMetricIndex(t, x, 0, armWithUsersAndEvents(10_000, 1500), armWithUsersAndEvents(10_000, 500))
 	require.Equal(t, experiment.Worse, treatmentDifference(x).Verdict, "harm takes precedence")

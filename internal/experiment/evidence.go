@@ -21,9 +21,9 @@ func Evidence(before model.MetricOutcomes, block *model.OutcomeBlock) {
 // armValue returns the rate or the mean of an arm; 0 if it has no users.
 func armValue(kind model.OutcomeKind, c model.OutcomeCount) float64 {
 	if kind.IsRate() {
-		return float64(c.Events) / float64(max(c.People, 1))
+		return float64(c.Events) / float64(max(c.Users, 1))
 	}
-	return c.Sum / float64(max(c.People, 1))
+	return c.Sum / float64(max(c.Users, 1))
 }
 
 func fractionOf(p model.Percent) float64 { return float64(p) / float64(model.All) }

@@ -46,7 +46,7 @@ func addBlockToMetricIndex(t testing.TB, x *model.Experiment, metric int, arms .
 }
 
 func armWithUsersAndEvents(users, events int64) model.OutcomeCount {
-	return model.OutcomeCount{People: users, Events: events}
+	return model.OutcomeCount{Users: users, Events: events}
 }
 
 func TestOf_SummaryMatchesVerdict(t *testing.T) {
@@ -131,7 +131,7 @@ func TestOf_SummaryMatchesVerdict(t *testing.T) {
 			}
 			got := experiment.Of(x, 48*hourMillis)
 			require.Equal(t, c.verdict, got.Verdict)
-			require.Equal(t, c.words, got.Words)
+			require.Equal(t, c.words, got.Summary)
 		})
 	}
 }
@@ -139,13 +139,13 @@ func TestOf_SummaryMatchesVerdict(t *testing.T) {
 func TestOf_MeansNeedAHundredUsersPerVariant(t *testing.T) {
 	x := runningExperimentWithRedControl([]model.OutcomeMetric{outcomeMetric("revenue", model.OutcomeMean, model.GoodUp)}, "blue")
 	spent := func(users int64, mean float64) model.OutcomeCount { // with a standard deviation of 5
-		return model.OutcomeCount{People: users, Events: users, Sum: float64(users) * mean, Squares: float64(users) * (mean*mean + 25)}
+		return model.OutcomeCount{Users: users, Events: users, Sum: float64(users) * mean, Squares: float64(users) * (mean*mean + 25)}
 	}
 	addBlockToMetricIndex(t, x, 0, spent(99, 10), spent(99, 20))
 	require.Equal(t, experiment.Undecided, experiment.Of(x, hourMillis).Verdict)
 	require.Nil(t, treatmentDifference(x), "an interval would contradict the missing verdict")
 	addBlockToMetricIndex(t, x, 0, spent(1, 10), spent(1, 20))
-	require.Contains(t, experiment.Of(x, hourMillis).Words, "blue is better: revenue +100.0 %")
+	require.Contains(t, experiment.Of(x, hourMillis).Summary, "blue is better: revenue +100.0 %")
 }
 
 // Without an effect and with a look after every block, at most 5 % of experiments may raise a false alarm, for any metric and any number of
@@ -201,7 +201,7 @@ func TestOf_FalseAlarmRateWithoutEffect_Long(t *testing.T) {
 
 // randomCount returns a random block of users of whom one in ten buys, for a random amount if the metric uses values.
 func randomCount(random *rand.Rand, kind model.OutcomeKind, users int64) model.OutcomeCount {
-	c := model.OutcomeCount{People: users}
+	c := model.OutcomeCount{Users: users}
 	for range users {
 		if random.Float64() < .1 {
 			c.Events++
@@ -220,7 +220,7 @@ func TestOf_ForecastsDecisionInMinutes(t *testing.T) {
 	for range 10 {
 		addBlockToMetricIndex(t, x, 0, armWithUsersAndEvents(1000, 100), armWithUsersAndEvents(1000, 108))
 	}
-	require.Regexp(t, `about 1\d minutes at this rate`, experiment.Of(x, hourMillis/6).Words)
+	require.Regexp(t, `about 1\d minutes at this rate`, experiment.Of(x, hourMillis/6).Summary)
 }
 
 func TestOf_PrefersATreatmentWhoseEffectLasts(t *testing.T) {
@@ -238,7 +238,7 @@ func TestOf_EndedWithoutAVerdict(t *testing.T) {
 	x := runningExperimentWithRedControl([]model.OutcomeMetric{outcomeMetric("sales", model.OutcomeRate, model.GoodUp)}, "blue")
 	addBlockToMetricIndex(t, x, 0, armWithUsersAndEvents(500, 50), armWithUsersAndEvents(500, 50))
 	x.State = model.ExperimentArchived
-	require.Equal(t, "ended without a verdict", experiment.Of(x, hourMillis).Words)
+	require.Equal(t, "ended without a verdict", experiment.Of(x, hourMillis).Summary)
 }
 
 func TestSpan_UsesSecondsBelowAMinute(t *testing.T) {
@@ -250,5 +250,5 @@ func TestOf_ForecastsPlannedEndWithFewEvents(t *testing.T) {
 	x := runningExperimentWithRedControl([]model.OutcomeMetric{outcomeMetric("sales", model.OutcomeRate, model.GoodUp)}, "blue")
 	x.PlannedEnd, x.PlannedUsers = true, 10_000
 	addBlockToMetricIndex(t, x, 0, armWithUsersAndEvents(1000, 0), armWithUsersAndEvents(1000, 1))
-	require.Contains(t, experiment.Of(x, hourMillis).Words, "the planned end is in about")
+	require.Contains(t, experiment.Of(x, hourMillis).Summary, "the planned end is in about")
 }

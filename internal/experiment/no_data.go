@@ -19,7 +19,7 @@ func withoutEvents(m *model.MetricOutcomes) bool {
 		if hasEvents(arm) {
 			return false
 		}
-		users += arm.People
+		users += arm.Users
 	}
 	return users > 0
 }

@@ -106,7 +106,7 @@ func checkExposureRatio(exposed []int64, weights []model.Percent) Split {
 	if len(exposed) != len(weights) {
 		return checkSampleRatio(len(weights), nil)
 	}
-	return checkSampleRatio(len(weights), []model.ExperimentRound{{Shares: weights, People: exposed}})
+	return checkSampleRatio(len(weights), []model.ExperimentRound{{Shares: weights, Users: exposed}})
 }
 
 // missingResult returns why the metric has no result yet, or "". A control with a weight of 0 needs no users.
@@ -116,7 +116,7 @@ func (e metricEvidence) missingResult() string {
 		return "no current result: " + m.Problem
 	}
 	needed, unit := sequential.ForPrimary(&m.Metric, 1, 0).MinUsers(), "users"
-	control, treatment := m.Arms[0].People, m.Arms[e.arm].People
+	control, treatment := m.Arms[0].Users, m.Arms[e.arm].Users
 	switch {
 	case m.Metric.IsRatio():
 		control, treatment, unit = m.Arms[0].Denominator.Users, m.Arms[e.arm].Denominator.Users,

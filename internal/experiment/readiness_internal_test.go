@@ -66,7 +66,7 @@ func TestCheckReadiness_Gaps(t *testing.T) {
 			x.Arms = []model.ExperimentArm{{Variant: "a", Weight: model.All / 2}, {Variant: "b", Weight: model.All / 2}}
 			x.Metrics = []model.MetricOutcomes{
 				{Metric: model.OutcomeMetric{Key: "errors", Kind: model.OutcomeRate, Event: "error", Good: model.GoodDown}, Accepted: true,
-					Arms: []model.OutcomeCount{{People: c.users, Events: c.events[0]}, {People: c.users, Events: c.events[1]}}},
+					Arms: []model.OutcomeCount{{Users: c.users, Events: c.events[0]}, {Users: c.users, Events: c.events[1]}}},
 			}
 			var got []gapKind
 			for _, gap := range checkReadiness(experimentEvidence(x, 0, 1)) {

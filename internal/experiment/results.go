@@ -26,27 +26,27 @@ const (
 type Results struct {
 	Verdict Verdict
 	Variant string        // the treatment that the verdict is about; empty if it is about all of them
-	Words   string        // one-sentence summary
+	Summary string        // one-sentence summary
 	Left    time.Duration // estimated time until a verdict at the current traffic; 0 if unknown
 	Split   Split
 	Metrics []Metric // the primary metric first
 	Notes   []string // caveats about the numbers
 
-	Explanation string // what Words adds to the verdict; it can be empty
+	Explanation string // what Summary adds to the verdict; it can be empty
 
 	// PlannedEndAt is zero until the planned end is reached. The final test counts the users first exposed before it.
 	PlannedEndAt time.Time
 
 	SafeToShip   bool      // the verdict is Better, and Variant has no blocker
 	Blockers     []Blocker // of all treatments
-	ExposedSplit Split     // like Split, for all exposed users; its People are nil before the first exposure
+	ExposedSplit Split     // like Split, for all exposed users; its Users are nil before the first exposure
 
 	leftIsPlannedEnd bool // Left is the time until the planned end
 }
 
 // Split is the result of the sample ratio mismatch test, which compares the users per arm with the configured weights.
 type Split struct {
-	People   []int64   // counted users per arm
+	Users    []int64   // counted users per arm
 	Expected []float64 // expected users per arm, with the same total
 	P        float64   // p-value of the observed counts under the configured weights
 	Wrong    bool      // P is below mismatchPValue
@@ -62,7 +62,7 @@ type Metric struct {
 // Arm holds the results of one metric for the users of one variant.
 type Arm struct {
 	Variant    string
-	People     int64
+	Users      int64
 	Value      float64     // rate, mean or ratio, without adjustment by the covariate
 	Difference *Difference // from the control; nil for the control itself, and while a variant has too few users
 
@@ -96,7 +96,7 @@ func Of(x *model.Experiment, now int64) Results {
 			}),
 		})
 	}
-	if len(x.Metrics) > 0 && slices.ContainsFunc(x.Metrics[0].Arms, func(a model.OutcomeCount) bool { return a.People > 0 }) {
+	if len(x.Metrics) > 0 && slices.ContainsFunc(x.Metrics[0].Arms, func(a model.OutcomeCount) bool { return a.Users > 0 }) {
 		out.decide(x, now)
 		if end := x.Metrics[0].Final; end != nil {
 			out.PlannedEndAt = time.UnixMilli(end.Until)
@@ -113,29 +113,29 @@ func Of(x *model.Experiment, now int64) Results {
 	if x.Intake != nil && x.Intake.UsersLostAt > 0 {
 		s = s.with("some users may be counted twice")
 	}
-	out.Words, out.Explanation, out.Notes = s.String(), s.explanation, out.notes(x)
+	out.Summary, out.Explanation, out.Notes = s.String(), s.explanation, out.notes(x)
 	return out
 }
 
 // checkSampleRatio runs the sample ratio mismatch test over all rounds. Each round has its own weights, so it is tested separately and adds
 // to the evidence.
 func checkSampleRatio(arms int, rounds []model.ExperimentRound) Split {
-	s := Split{People: make([]int64, arms), Expected: make([]float64, arms), P: 1}
+	s := Split{Users: make([]int64, arms), Expected: make([]float64, arms), P: 1}
 	var test statistics.Split
 	for _, round := range rounds {
 		if slices.Contains(round.Shares, 0) {
 			continue // a rollout weight at which all users get the same variant
 		}
 		shares, total := make([]float64, arms), int64(0)
-		for _, n := range round.People {
+		for _, n := range round.Users {
 			total += n
 		}
-		for i, n := range round.People {
+		for i, n := range round.Users {
 			shares[i] = fractionOf(round.Shares[i])
-			s.People[i] += n
+			s.Users[i] += n
 			s.Expected[i] += shares[i] * float64(total)
 		}
-		test.Add(round.People, shares)
+		test.Add(round.Users, shares)
 	}
 	s.P = test.PValue()
 	s.Wrong = s.P < mismatchPValue
@@ -161,7 +161,7 @@ func (r *Results) mismatch() Split {
 func armsOf(x *model.Experiment, metric int, totals []model.OutcomeCount, difference func(comparison) *Difference) []Arm {
 	arms := make([]Arm, len(totals))
 	for i, counted := range totals {
-		arms[i] = Arm{Variant: x.Arms[i].Variant, People: counted.People, Value: armValue(x.Metrics[metric].Metric.Kind, counted),
+		arms[i] = Arm{Variant: x.Arms[i].Variant, Users: counted.Users, Value: armValue(x.Metrics[metric].Metric.Kind, counted),
 			Capped: counted.Capped, WithCovariate: counted.Covariate.Users, Denominator: counted.Denominator.Sum}
 		if x.Metrics[metric].Metric.IsRatio() {
 			arms[i].Value = counted.Sum / max(counted.Denominator.Sum, 1)

@@ -16,14 +16,14 @@ import (
 // RolloutResult is the result of one outcome metric of a rollout.
 type RolloutResult struct {
 	Verdict Verdict // Worse, Untrusted, Undecided, or Harmless
-	Words   string  // such as "checkout errors: 2.1 % more, 0.9 to 3.3 at 98 % confidence"
+	Summary string  // such as "checkout errors: 2.1 % more, 0.9 to 3.3 at 98 % confidence"
 	Alone   bool    // all users get the candidate, so there is no control group
 
 	// Enough reports whether enough users were counted at the current weight. Candidate and Stable are the metric's values for those users.
 	Enough            bool
 	Candidate, Stable float64
 
-	// NoData reports that zero events may be due to missing instrumentation. Verdict is then Undecided, and Words has the reason.
+	// NoData reports that zero events may be due to missing instrumentation. Verdict is then Undecided, and Summary has the reason.
 	NoData bool
 	// ExposureMismatch reports that the users exposed at the current weight are not split as configured. Verdict is then Undecided.
 	ExposureMismatch bool
@@ -35,7 +35,7 @@ type RolloutResult struct {
 // ExpectingNoEvents returns the result for a plan that declares zero events to be a valid measurement.
 func (rr RolloutResult) ExpectingNoEvents() RolloutResult {
 	if rr.NoData {
-		rr.NoData, rr.Verdict, rr.Words = false, rr.measuredVerdict, rr.measuredSummary
+		rr.NoData, rr.Verdict, rr.Summary = false, rr.measuredVerdict, rr.measuredSummary
 	}
 	return rr
 }
@@ -50,7 +50,7 @@ func RolloutResultOf(r *model.Rollout, metric string) RolloutResult {
 	at := slices.IndexFunc(r.Compared, func(m model.MetricOutcomes) bool { return m.Metric.Key == metric })
 	m, w := &r.Compared[at], RolloutResult{Alone: r.Weight == model.All}
 	if split := checkSampleRatio(len(m.Arms), r.Rounds); split.Wrong {
-		w.Verdict, w.Words = Untrusted, fmt.Sprintf("sample ratio mismatch: users are split %s, so the results cannot be trusted", split)
+		w.Verdict, w.Summary = Untrusted, fmt.Sprintf("sample ratio mismatch: users are split %s, so the results cannot be trusted", split)
 		return w
 	}
 	evidence := rolloutEvidence(r, at)
@@ -59,17 +59,17 @@ func RolloutResultOf(r *model.Rollout, metric string) RolloutResult {
 	w.Stable, w.Candidate = armValue(m.Metric.Kind, stable), armValue(m.Metric.Kind, candidate)
 	name := cmp.Or(m.Metric.Name, m.Metric.Key) + ": "
 	if harm := harmText(r, at); harm != "" {
-		w.Verdict, w.Words = Worse, name+harm
+		w.Verdict, w.Summary = Worse, name+harm
 	} else {
 		w.compare(r, at, stable, candidate)
 		w.applyGaps(r, gaps)
-		w.Words, w.measuredSummary = name+w.Words, name+w.measuredSummary
+		w.Summary, w.measuredSummary = name+w.Summary, name+w.measuredSummary
 	}
 	suffix := rolloutIntakeText(r, at, !w.Enough || w.NoData || w.ExposureMismatch)
 	for _, caveat := range countingCaveats(r.Intake) {
 		suffix += "; " + caveat
 	}
-	w.Words, w.measuredSummary = w.Words+suffix, w.measuredSummary+suffix
+	w.Summary, w.measuredSummary = w.Summary+suffix, w.measuredSummary+suffix
 	return w
 }
 
@@ -142,22 +142,22 @@ func (rr *RolloutResult) compare(r *model.Rollout, metric int, stable, candidate
 		missing = describeMissingUsers(test, sequential.Stratum{Control: stable, Treatment: candidate}, r.Weight)
 	}
 	if rr.Alone || !rr.Enough {
-		rr.Words = rr.withoutComparison(&m.Metric, stable, candidate) + missing
+		rr.Summary = rr.withoutComparison(&m.Metric, stable, candidate) + missing
 		return
 	}
-	rr.Words = ratioText(result.Ratio(), test.Confidence())
-	if !result.Significant && rr.Words != tooFewEvents {
-		rr.Words = fmt.Sprintf("%s against %s, no significant difference %s",
+	rr.Summary = ratioText(result.Ratio(), test.Confidence())
+	if !result.Significant && rr.Summary != tooFewEvents {
+		rr.Summary = fmt.Sprintf("%s against %s, no significant difference %s",
 			percent(rr.Candidate), percent(rr.Stable), confidenceText(test.Confidence()))
 	}
 	if rr.Verdict == Undecided {
-		rr.Words += "; not decided yet" + missing
+		rr.Summary += "; not decided yet" + missing
 	}
 }
 
 // describeMissingUsers returns a suffix with the users that a metric has at a weight, and those that its margin needs.
 func describeMissingUsers(test sequential.Test, totals sequential.Stratum, weight model.Percent) string {
-	counted := message.Counted(totals.Control.People+totals.Treatment.People, "user")
+	counted := message.Counted(totals.Control.Users+totals.Treatment.Users, "user")
 	if missing, ok := test.MissingUsers(totals, weight); ok {
 		return fmt.Sprintf("; %s%s, and needs about %d more", reasons.MarginUsers, counted, missing)
 	}
@@ -167,7 +167,7 @@ func describeMissingUsers(test sequential.Test, totals sequential.Stratum, weigh
 // applyGaps withdraws the verdict of a metric that is not ready. Missing events are reported only once there are enough users.
 func (rr *RolloutResult) applyGaps(r *model.Rollout, gaps []evidenceGap) {
 	if i := slices.IndexFunc(gaps, func(gap evidenceGap) bool { return gap.kind == gapReturningUsers }); i >= 0 {
-		rr.Verdict, rr.Words = Undecided, rr.Words+"; "+gaps[i].text // the wait is bounded and expected, so it is not missing data
+		rr.Verdict, rr.Summary = Undecided, rr.Summary+"; "+gaps[i].text // the wait is bounded and expected, so it is not missing data
 	}
 	gaps = slices.DeleteFunc(gaps, func(gap evidenceGap) bool {
 		return gap.kind == gapNoResult || gap.kind == gapReturningUsers ||
@@ -176,10 +176,10 @@ func (rr *RolloutResult) applyGaps(r *model.Rollout, gaps []evidenceGap) {
 	switch {
 	case len(gaps) == 0:
 	case gaps[0].kind == gapSampleRatio:
-		rr.ExposureMismatch, rr.Verdict, rr.Words = true, Undecided, joinGaps(gaps)
+		rr.ExposureMismatch, rr.Verdict, rr.Summary = true, Undecided, joinGaps(gaps)
 	default:
-		rr.measuredVerdict, rr.measuredSummary = rr.Verdict, rr.Words
-		rr.NoData, rr.Verdict, rr.Words = true, Undecided, "no data: "+joinGaps(gaps)+
+		rr.measuredVerdict, rr.measuredSummary = rr.Verdict, rr.Summary
+		rr.NoData, rr.Verdict, rr.Summary = true, Undecided, "no data: "+joinGaps(gaps)+
 			"; if that is expected, set noData: pass; if no new users arrive, abort and retry the rollout to count its users again"
 	}
 }
@@ -196,16 +196,16 @@ func (rr *RolloutResult) checksIntake(r *model.Rollout) bool {
 func (rr *RolloutResult) withoutComparison(m *model.OutcomeMetric, stable, candidate model.OutcomeCount) string {
 	switch {
 	case rr.Alone && rr.Enough:
-		return fmt.Sprintf("%s of %d users; no control group is left", percent(rr.Candidate), candidate.People)
+		return fmt.Sprintf("%s of %d users; no control group is left", percent(rr.Candidate), candidate.Users)
 	case rr.Alone:
 		return "no control group is left"
-	case stable.People+candidate.People == 0:
+	case stable.Users+candidate.Users == 0:
 		return fmt.Sprintf("no users were counted since the weight changed; users are counted %s after their first exposure",
 			Span(countingDelay(m)))
 	}
 	return fmt.Sprintf(
 		"%d users of the candidate and %d of the stable variant %s %d each",
-		candidate.People, stable.People, reasons.UsersNeeded, minUsersPerArm)
+		candidate.Users, stable.Users, reasons.UsersNeeded, minUsersPerArm)
 }
 
 // ratioText describes the ratio of the candidate's rate to the stable variant's.

@@ -16,7 +16,7 @@ import (
 func rolloutWithOutcomes(weight int, margin float64, users, events [2]int64, blocks int) *model.Rollout {
 	r := &model.Rollout{Weight: model.Percent(weight) * 1000}
 	r.Rounds = []model.ExperimentRound{
-		{At: 1, Shares: []model.Percent{model.All - model.Percent(weight)*1000, model.Percent(weight) * 1000}, People: make([]int64, 2)},
+		{At: 1, Shares: []model.Percent{model.All - model.Percent(weight)*1000, model.Percent(weight) * 1000}, Users: make([]int64, 2)},
 	}
 	m := model.MetricOutcomes{
 		Metric: model.OutcomeMetric{
@@ -29,7 +29,7 @@ func rolloutWithOutcomes(weight int, margin float64, users, events [2]int64, blo
 	for i := range blocks {
 		b := model.OutcomeBlock{
 			Metric: "errors", Seq: uint64(i + 1), Until: int64(i + 2),
-			Arms: []model.OutcomeCount{{People: users[0], Events: events[0]}, {People: users[1], Events: events[1]}},
+			Arms: []model.OutcomeCount{{Users: users[0], Events: events[0]}, {Users: users[1], Events: events[1]}},
 		}
 		sequential.Score(m, &b, func(int) sequential.Test { return sequential.ForRollout(r, 0) })
 		m, _ = m.With(b, 1)
@@ -42,7 +42,7 @@ func rolloutWithOutcomes(weight int, margin float64, users, events [2]int64, blo
 func TestRolloutResultOf_VerdictsAndSummaries(t *testing.T) {
 	raised := rolloutWithOutcomes(50, 0, [2]int64{100, 100}, [2]int64{5, 5}, 20)
 	raised.Rounds = append(raised.Rounds, model.ExperimentRound{
-		At: 1000, Shares: []model.Percent{20_000, 80_000}, People: make([]int64, 2),
+		At: 1000, Shares: []model.Percent{20_000, 80_000}, Users: make([]int64, 2),
 	})
 	for name, c := range map[string]struct {
 		rollout *model.Rollout
@@ -82,7 +82,7 @@ func TestRolloutResultOf_VerdictsAndSummaries(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			w := experiment.RolloutResultOf(c.rollout, "errors")
-			require.Equal(t, c.words, w.Words)
+			require.Equal(t, c.words, w.Summary)
 			require.Equal(t, c.verdict, w.Verdict)
 			require.Equal(t, c.enough, w.Enough)
 		})

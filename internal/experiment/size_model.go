@@ -68,7 +68,7 @@ func (a *simulatedArm) reset() { a.users, a.sum, a.noise = 0, 0, 0 }
 func (a *simulatedArm) next(look int64, random *rand.Rand) model.OutcomeCount {
 	a.users += a.sizes[look]
 	size, n, variance := float64(a.sizes[look]), float64(a.users), a.variance
-	totals := model.OutcomeCount{People: a.users}
+	totals := model.OutcomeCount{Users: a.users}
 	if a.events != nil {
 		a.sum += float64(a.events[look].draw(random))
 		totals.Events, variance = int64(a.sum), a.sum/n*(1-a.sum/n)

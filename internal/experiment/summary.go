@@ -239,13 +239,13 @@ func DecimalPlaces(numbers ...float64) int {
 // String returns text such as "52:48 instead of 50:50", with as many decimal places as are needed to show a difference.
 func (s Split) String() string {
 	var total, expected float64
-	for i, n := range s.People {
+	for i, n := range s.Users {
 		total += float64(n)
 		expected += s.Expected[i]
 	}
 	for places := 0; ; places++ {
 		var is, meant []string
-		for i, n := range s.People {
+		for i, n := range s.Users {
 			is = append(is, strconv.FormatFloat(100*float64(n)/max(total, 1), 'f', places, 64))
 			meant = append(meant, strconv.FormatFloat(100*s.Expected[i]/max(expected, 1), 'f', places, 64))
 		}

@@ -27,9 +27,9 @@ type eventTally struct {
 }
 
 func (t *eventTally) add(baseline, treatment model.OutcomeCount) {
-	t.users, t.observed, t.baseline = t.users+treatment.People, t.observed+treatment.Events, t.baseline+baseline.Events
-	t.baselineUsers += baseline.People
-	t.expected += float64(treatment.People) * armValue(model.OutcomeRate, baseline)
+	t.users, t.observed, t.baseline = t.users+treatment.Users, t.observed+treatment.Events, t.baseline+baseline.Events
+	t.baselineUsers += baseline.Users
+	t.expected += float64(treatment.Users) * armValue(model.OutcomeRate, baseline)
 	t.hasEvents = t.hasEvents || hasEvents(treatment)
 }
 
@@ -95,7 +95,7 @@ func (e metricEvidence) mostlyUnusableAtWeight() bool {
 	baseline := e.totals.Arms[0]
 	if e.weights[0] == 0 { // no control group is left
 		all := e.allWeights()
-		baseline = model.OutcomeCount{People: all.users, Events: all.observed}
+		baseline = model.OutcomeCount{Users: all.users, Events: all.observed}
 	}
 	var t eventTally
 	t.add(baseline, e.totals.Arms[e.arm])

@@ -295,7 +295,7 @@ func shipWarnings(state *fsm.State, row *model.Audit) (warnings []string) {
 		return nil
 	}
 	if key, ok := strings.CutPrefix(row.Target, model.OwnerExperiment); ok &&
-		row.Verb == (fsm.TransitionExperiment{Move: model.ExperimentShip}).Verb() {
+		row.Verb == (fsm.TransitionExperiment{Action: model.ExperimentShip}).Verb() {
 		if x, found := env.Experiment(key); found {
 			results := experiment.Of(x, row.At)
 			return []string{results.ShipWarning(x.Winner)}
@@ -308,7 +308,7 @@ func shipWarnings(state *fsm.State, row *model.Audit) (warnings []string) {
 	}
 	for _, command := range c.Commands() {
 		ship, ok := command.(fsm.TransitionExperiment)
-		if x, found := env.Experiment(ship.Key); ok && found && ship.Move == model.ExperimentShip {
+		if x, found := env.Experiment(ship.Key); ok && found && ship.Action == model.ExperimentShip {
 			if results := experiment.Of(x, row.At); results.ShipWarning(ship.Variant) != "" {
 				warnings = append(warnings, "experiment "+x.Key+": "+ship.Variant+" is "+results.ShipWarning(ship.Variant))
 			}

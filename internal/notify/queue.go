@@ -84,10 +84,10 @@ func (n *changeNotifier) runPass(now time.Time, state *fsm.State) time.Time {
 	case !listens:
 		c.Next = 0
 	case c.From > 0 && n.next <= newest: // otherwise the command only initializes or advances the cursor
-		c.Next, c.Notices, c.Partial = n.buildBatch(state)
+		c.Next, c.Notifications, c.Partial = n.buildBatch(state)
 		// Store the cursor periodically even without notifications: a new leader starts at the stored cursor, possibly with new receivers,
 		// and old audit events are evicted from the state.
-		if len(c.Notices) == 0 && c.Next-c.From < auditBatchSize {
+		if len(c.Notifications) == 0 && c.Next-c.From < auditBatchSize {
 			n.next = c.Next
 			return now
 		}
@@ -175,7 +175,7 @@ func isRolloutEvent(r *model.Audit) bool {
 // estimateNotificationBytes estimates the encoded size of notifications in a log entry.
 func estimateNotificationBytes(list []fsm.AddressedNotification) (bytes int) {
 	for _, t := range list {
-		n, by := &t.Notice, &t.Notice.Actor
+		n, by := &t.Notification, &t.Notification.Actor
 		// escapes double the size
 		bytes += 500 + len(n.Data) + len(n.Tenant) + len(n.Environment) + len(n.Subject) + 2*(len(by.ID)+len(by.Email)+len(by.Owner))
 		for _, to := range t.To {
@@ -217,12 +217,12 @@ func (n *changeNotifier) notificationsForWrite(state *fsm.State, rows []model.Au
 		notification := newChangeNotification(state, &rows[0], byReceiver[to], most, data)
 		// Receivers with identical notifications share one copy.
 		if at := slices.IndexFunc(out, func(t fsm.AddressedNotification) bool {
-			return t.Notice.Kind == notification.Kind && bytes.Equal(t.Notice.Data, notification.Data)
+			return t.Notification.Kind == notification.Kind && bytes.Equal(t.Notification.Data, notification.Data)
 		}); at >= 0 {
 			out[at].To = append(out[at].To, to)
 			continue
 		}
-		out = append(out, fsm.AddressedNotification{To: []string{to}, Notice: notification})
+		out = append(out, fsm.AddressedNotification{To: []string{to}, Notification: notification})
 	}
 	return out
 }
@@ -293,7 +293,7 @@ func (n *changeNotifier) notificationsForRollout(state *fsm.State, row *model.Au
 		})
 		listeners = slices.DeleteFunc(listeners, func(name string) bool { return slices.Contains(r.Plan().Receivers(), name) })
 		if len(listeners) > 0 {
-			out = append(out, fsm.AddressedNotification{To: listeners, Notice: notification})
+			out = append(out, fsm.AddressedNotification{To: listeners, Notification: notification})
 		}
 	}
 	return out
@@ -371,5 +371,5 @@ func (n *changeNotifier) notificationsForGuard(state *fsm.State, row *model.Audi
 	if listeners = slices.DeleteFunc(listeners, func(name string) bool { return slices.Contains(g.Notify, name) }); len(listeners) == 0 {
 		return nil
 	}
-	return []fsm.AddressedNotification{{To: listeners, Notice: notification}}
+	return []fsm.AddressedNotification{{To: listeners, Notification: notification}}
 }

@@ -190,7 +190,7 @@ func (s summarizer) experimentSummary(view *receiverView) string {
 		if x.StartedAt == 0 || x.StartedAt >= s.row.At {
 			return text + "."
 		}
-		return text + ": " + experiment.Of(x, s.row.At).Words + "."
+		return text + ": " + experiment.Of(x, s.row.At).Summary + "."
 	}
 	return ""
 }

@@ -17,13 +17,13 @@ type Output interface {
 
 // State is the state of one route on a proxy.
 type State struct {
-	Split   *Split             // the split that was written last, or nil
-	Shares  []model.RouteShare // the active percentages; nil if unknown
-	Keeps   string             // the stickiness of the split, as in model.RouteOutput
-	Note    string             // describes features of the split that the proxy does not support
-	Problem error              // why the split is not active, if writing it again would not help
-	Rewrite bool               // the split has to be written again
-	Editor  string             // who changed the weights after the split was written, if known
+	Split      *Split             // the split that was written last, or nil
+	Shares     []model.RouteShare // the active percentages; nil if unknown
+	Stickiness string             // the stickiness of the split, as in model.RouteOutput
+	Note       string             // describes features of the split that the proxy does not support
+	Problem    error              // why the split is not active, if writing it again would not help
+	Rewrite    bool               // the split has to be written again
+	Editor     string             // who changed the weights after the split was written, if known
 
 	Undercounts bool // its counts omit the requests for which it finds no usable host
 }
@@ -65,7 +65,7 @@ func statesOf(lines map[string]string, keeps string) map[string]State {
 	states := map[string]State{}
 	for route, line := range lines {
 		if split, err := ParseLine(route, line); err == nil {
-			states[route] = State{Split: split, Shares: split.Shares(), Keeps: keeps}
+			states[route] = State{Split: split, Shares: split.Shares(), Stickiness: keeps}
 		}
 	}
 	return states

@@ -169,14 +169,14 @@ func (r *reconciler) write(ctx context.Context, want *Split) (State, error) {
 // buildStatus returns the status of a route on the proxy, for the report to the servers.
 func (r *reconciler) buildStatus(ctx context.Context, w desiredRoute, state State, problem error) model.RouteOutput {
 	o := model.RouteOutput{
-		Name:      r.proxy.Name,
-		Kind:      r.proxy.Kind,
-		Shares:    state.Shares,
-		Keeps:     state.Keeps,
-		HasTarget: r.targets[w.Key].has,
+		Name:       r.proxy.Name,
+		Kind:       r.proxy.Kind,
+		Shares:     state.Shares,
+		Stickiness: state.Stickiness,
+		HasTarget:  r.targets[w.Key].has,
 	}
-	if w.split != nil && w.split.ShareOnly && o.Keeps == model.KeepsUsers {
-		o.Keeps = model.KeepsShare
+	if w.split != nil && w.split.ShareOnly && o.Stickiness == model.KeepsUsers {
+		o.Stickiness = model.KeepsShare
 	}
 	// Report counts even with a problem: one lagging client must not hide the errors that other clients see.
 	o.Traffic = r.count(ctx, w, state)

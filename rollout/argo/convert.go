@@ -22,7 +22,7 @@ type Input struct {
 	More      []manifest.Source // further files, read after Data
 	Rollout   string            // metadata.name; needed when the file has several
 	Flag      string
-	Seat      string            // what the rollout controls: "default" or "rule:ID"
+	Controls  string            // what the rollout controls: "default" or "rule:ID"
 	Variant   string            // the candidate variant
 	Preview   []string          // segments that get a blue-green candidate before the switch
 	Lenient   bool              // drop pod settings with a note instead of rejecting them
@@ -134,7 +134,7 @@ func (c *converter) find(resources []field) (root field, ok bool) {
 
 // plan converts the Rollout resource. Each level lists its known fields, and field.checkFields reports the others.
 func (c *converter) plan(root field) *model.Plan {
-	p := &model.Plan{Kind: model.PlanKind, Name: root.get("metadata").get("name").text(), Flag: c.in.Flag, Seat: c.in.Seat,
+	p := &model.Plan{Kind: model.PlanKind, Name: root.get("metadata").get("name").text(), Flag: c.in.Flag, Controls: c.in.Controls,
 		Target: model.PlanTarget{Variant: c.in.Variant}}
 	spec := root.get("spec")
 	spec.checkFields([]string{"strategy", "rollbackWindow", "progressDeadlineSeconds", "progressDeadlineAbort", "paused"},
@@ -145,7 +145,7 @@ func (c *converter) plan(root field) *model.Plan {
 	if window := spec.get("rollbackWindow"); window.exists() {
 		window.checkFields([]string{"revisions"}, nil)
 		if n := c.number(window.get("revisions"), nil); n != 0 { // 0 disables the window
-			p.RollbackWindow = &model.RollbackWindow{Landings: n}
+			p.RollbackWindow = &model.RollbackWindow{Completions: n}
 		}
 	}
 	if deadline := spec.get("progressDeadlineSeconds"); deadline.exists() {

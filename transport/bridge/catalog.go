@@ -25,19 +25,19 @@ import (
 
 // Config holds a handler's dependencies. All fields are required.
 type Config struct {
-	Auth    *auth.Authenticator        // authenticates clients
-	Places  *source.ServedEnvironments // provides the environments
-	Streams *limit.Streams             // limits open streams
-	LeftOut *prometheus.GaugeVec       // omitted flags by tenant, environment and protocol
-	Logger  *slog.Logger               // logs each omitted flag
+	Auth         *auth.Authenticator        // authenticates clients
+	Environments *source.ServedEnvironments // provides the environments
+	Streams      *limit.Streams             // limits open streams
+	LeftOut      *prometheus.GaugeVec       // omitted flags by tenant, environment and protocol
+	Logger       *slog.Logger               // logs each omitted flag
 }
 
 // Protocol describes another system's flag format. The results of its functions are encoded as JSON.
 type Protocol struct {
 	// Name is for logs and metrics.
 	Name string
-	// Room is the size limit in bytes for flags and omission reasons. Clients would reject a larger document entirely, including its kills.
-	Room int
+	// Capacity is the size limit in bytes for flags and omission reasons. Clients would reject a larger document entirely, including its kills.
+	Capacity int
 	// Companion is the suffix of the key of a second flag that the translation of a flag reads; may be empty.
 	Companion string
 	// Flag translates one flag, or returns the reason for omitting it. It returns nil, nil for a companion that is embedded in its main
@@ -106,7 +106,7 @@ func (c *Catalog) Of(p *source.ServedEnvironment) (*Document, error) {
 	if old.Snapshot == s {
 		return old, nil
 	}
-	next, texts := c.protocol.translate(s, old, c.cfg.Places.Others[p.Scope])
+	next, texts := c.protocol.translate(s, old, c.cfg.Environments.Federated[p.Scope])
 	leftOut := next.leftOut
 	for key, reason := range leftOut {
 		if reason != old.leftOut[key] {
@@ -143,7 +143,7 @@ func (p Protocol) translate(
 			next.flags[flag.Key()] = p.translateFlag(s, flag, old.flags[flag.Key()], federated)
 		}
 	}
-	included, next.leftOut = fitToLimit(next.flags, p.Room)
+	included, next.leftOut = fitToLimit(next.flags, p.Capacity)
 	return next, included
 }
 

@@ -74,9 +74,9 @@ type cacheHeader struct {
 	Flags       int      `json:"flags"`
 	Segments    int      `json:"segments"`
 	// newest definition format that the writer supported; absent in the first release
-	Form       int                   `json:"form,omitempty"`
-	Unread     []string              `json:"unread,omitempty"`
-	Tombstones []evaluator.Tombstone `json:"tombstones,omitempty"`
+	SchemaVersion int                   `json:"form,omitempty"`
+	Unread        []string              `json:"unread,omitempty"`
+	Tombstones    []evaluator.Tombstone `json:"tombstones,omitempty"`
 
 	HasOwners      bool              `json:"hasOwners,omitempty"`
 	Owners         map[string]string `json:"owners,omitempty"` // by flag key
@@ -226,7 +226,7 @@ func (c *cache) write(to io.Writer, k cacheState) error {
 	head, err := json.Marshal(cacheHeader{
 		Tenant: c.tenant, Environment: c.environment, Token: c.token, Position: k.position, Snapshot: p.Revision, ChangedAt: p.ChangedAt,
 		Scope: p.ScopeRevision, Client: p.ClientRevision, Segment: p.SegmentRevision, Floor: p.Floor,
-		Flags: len(p.Flags), Segments: len(p.Segments), Tombstones: p.Tombstones, Form: evaluator.NewestSchemaVersion, Unread: k.unread,
+		Flags: len(p.Flags), Segments: len(p.Segments), Tombstones: p.Tombstones, SchemaVersion: evaluator.NewestSchemaVersion, Unread: k.unread,
 		HasOwners: !p.WithoutOwners, Owners: owners, OwnerRevisions: p.OwnerRevisions, TenantToken: c.tenantToken,
 	})
 	if err != nil {
@@ -308,7 +308,7 @@ func (c *cache) decode(data []byte) (cacheState, error) {
 		return cacheState{}, err
 	}
 	// A writer that supported a different definition format omitted the records that it could not decode.
-	grown := max(h.Form, evaluator.FirstSchemaVersion) != evaluator.NewestSchemaVersion
+	grown := max(h.SchemaVersion, evaluator.FirstSchemaVersion) != evaluator.NewestSchemaVersion
 	return cacheState{
 		snapshot: evaluator.RestoreSnapshot(p), position: h.Position, unread: h.Unread, formatChanged: grown, tenantToken: h.TenantToken,
 	}, nil

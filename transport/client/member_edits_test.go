@@ -24,7 +24,7 @@ func (a *assembly) catchUpFromServer(t *testing.T, server *evaluator.Snapshot, f
 	})
 	defer hub.Close()
 	cursor, err := hub.Follow(t.Context(), stream.Request{
-		At: stream.Position{Epoch: a.epoch, Revision: from}, Form: evaluator.NewestSchemaVersion, MemberEdits: permission,
+		At: stream.Position{Epoch: a.epoch, Revision: from}, SchemaVersion: evaluator.NewestSchemaVersion, MemberEdits: permission,
 	})
 	require.NoError(t, err)
 	for {

@@ -39,9 +39,9 @@ const maxAttributes = 32
 
 // Handler serves the decision endpoint.
 type Handler struct {
-	Auth   *auth.Authenticator
-	Places *source.ServedEnvironments
-	Fail   func(http.ResponseWriter, *http.Request, *model.Error)
+	Auth         *auth.Authenticator
+	Environments *source.ServedEnvironments
+	Fail         func(http.ResponseWriter, *http.Request, *model.Error)
 }
 
 // ServeHTTP responds with 200 to every valid, authorized request, because any other status makes the proxy reject the visitor's request. An
@@ -58,7 +58,7 @@ func (h *Handler) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		return
 	}
 	view := caller.View()
-	env, err := h.Places.For(scope, view.Filter)
+	env, err := h.Environments.For(scope, view.Filter)
 	if err != nil {
 		h.Fail(w, r, apierror.From(err))
 		return
@@ -72,12 +72,12 @@ func (h *Handler) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	if found && view.Sees(flag) {
 		result = snapshot.EvaluateCompiled(flag, about)
 		env.RecordUse(application, flag, &result, about)
-		h.Places.Exposed(env, key, &result, about)
+		h.Environments.Exposed(env, key, &result, about)
 	} else {
 		env.Usage.NotFound(application, key, flag, about)
 	}
 	env.Count(metrics.Decision, key, &result)
-	h.Places.Traces.Done(r.Header, scope, key, revision, &result)
+	h.Environments.Traces.Done(r.Header, scope, key, revision, &result)
 	writeResultHeaders(w.Header(), view.Shown(result))
 	w.WriteHeader(http.StatusOK)
 }

@@ -82,8 +82,8 @@ func (c cluster) EvaluateAll(_ context.Context, v source.View, about *evaluator.
 	return evaluateAll(v, s, about), nil
 }
 
-// Trouble implements source.Provider.
-func (c cluster) Trouble() string {
+// LastError implements source.Provider.
+func (c cluster) LastError() string {
 	switch s := c.Status(); {
 	case s.Epoch == "":
 		return errNeverReached.Error()

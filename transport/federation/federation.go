@@ -6,7 +6,7 @@
 //	cfg, err := federation.Parse(document) // legacy: {keys: ["legacy.*"], ofrep: {url: "https://flags.example.com"}}
 //	sources, err := federation.Open(*cfg, federation.Edge{Environments: []string{"production"}, Logger: logger})
 //	defer sources.Close()
-//	followed.Others = sources.In("production")
+//	followed.Federated = sources.In("production")
 package federation
 
 import (
@@ -117,7 +117,7 @@ func (s *Sources) Describe(out chan<- *prometheus.Desc) { out <- up }
 func (s *Sources) Collect(out chan<- prometheus.Metric) {
 	for name, p := range s.providers {
 		value := 0.0
-		if p.Trouble() == "" {
+		if p.LastError() == "" {
 			value = 1
 		}
 		out <- prometheus.MustNewConstMetric(up, prometheus.GaugeValue, value, name)
@@ -143,8 +143,8 @@ func (h *health) recordSuccess() {
 	}
 }
 
-// Trouble implements source.Provider.
-func (h *health) Trouble() string {
+// LastError implements source.Provider.
+func (h *health) LastError() string {
 	if problem := h.lastError.Load(); problem != nil {
 		return *problem
 	}

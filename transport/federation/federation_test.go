@@ -142,5 +142,5 @@ func TestClusterSource_ReportsThatItWasNeverReached(t *testing.T) {
 	t.Cleanup(server.Close)
 	others, err := openSources(t, fmt.Sprintf(`old: {keys: [a], hoist: {urls: [%q]}}`, server.URL))
 	require.NoError(t, err)
-	require.Equal(t, "its cluster has not been reached yet", others.Of("a").Provider.Trouble())
+	require.Equal(t, "its cluster has not been reached yet", others.Of("a").Provider.LastError())
 }

@@ -49,7 +49,7 @@ func (hd *Handler) serveBulk(w http.ResponseWriter, r *http.Request, v caller) {
 	p.RecordBulkRead(v.application(r), bulkReadOf(r), &j.context) // also before a 304, after which the client keeps using its results
 	snapshot := p.Live.Snapshot()
 	token := streamTokenOf(v, time.Now())
-	if others := hd.Places.Others[scope]; others != nil {
+	if others := hd.Environments.Federated[scope]; others != nil {
 		hd.serveFederatedBulk(others, w, r, v, p, token, format, j)
 		return
 	}
@@ -82,10 +82,10 @@ func (hd *Handler) awaitEvent(r *http.Request, scope model.Scope) error {
 		return nil // the query is optional
 	}
 	epoch, revision, ok := source.ParsePosition(strings.Trim(query.Get("flagConfigEtag"), `"`))
-	if now, _ := hd.Places.Source.At(scope); !ok || epoch != now {
+	if now, _ := hd.Environments.Source.At(scope); !ok || epoch != now {
 		return nil
 	}
-	return source.AwaitRevision(r.Context(), hd.Places.Source, scope, revision, configWait)
+	return source.AwaitRevision(r.Context(), hd.Environments.Source, scope, revision, configWait)
 }
 
 // tagVersion is hashed into every ETag. Increment it when the body format changes.

@@ -69,7 +69,7 @@ func (c caller) application(r *http.Request) usage.Application {
 
 // recordClient lists the caller among the environment's clients.
 func (hd *Handler) recordClient(v caller, r *http.Request) {
-	if p := hd.Places.Find(v.scope); p != nil {
+	if p := hd.Environments.Find(v.scope); p != nil {
 		token := auth.Caller{Token: v.token}.Record()
 		p.Clients.Evaluated(clients.OFREP, token, usage.ChosenName(token, r.Header))
 	}

@@ -58,7 +58,7 @@ func (hd *Handler) knowsOrigin(origin string) bool {
 	}
 	// A server that lacks the tokens responds only with errors, which a page must be able to read.
 	tokens := hd.Auth.Current()
-	return listsOrigin(tokens.Origins, origin) || tokens.Unread() || hd.Places.Source.Behind()
+	return listsOrigin(tokens.Origins, origin) || tokens.Unread() || hd.Environments.Source.Behind()
 }
 
 // listsOrigin reports whether list contains origin. Only loopback origins may use a wildcard port, as in http://localhost:*.

@@ -63,7 +63,7 @@ func (hd *Handler) serveEvents(w http.ResponseWriter, r *http.Request) {
 		client:   v.client,
 		limited:  v.token != nil && v.token.Rate != nil,
 		notified: hd.Meters.Notified.Observe,
-		polls:    hd.Places.Others[v.env.Scope] != nil,
+		polls:    hd.Environments.Federated[v.env.Scope] != nil,
 		evictor:  hd.Evictor,
 
 		peerMayLag: hd.PeerMayLag,
@@ -71,7 +71,7 @@ func (hd *Handler) serveEvents(w http.ResponseWriter, r *http.Request) {
 	if s.evictor != nil {
 		s.evictor.CloseWithStream(w.Header(), r.ProtoMajor)
 	} else {
-		s.mustEnd = reconnect.WhileCutOff(w.Header(), func() time.Duration { return hd.Places.Source.Age(v.env.Scope) })
+		s.mustEnd = reconnect.WhileCutOff(w.Header(), func() time.Duration { return hd.Environments.Source.Age(v.env.Scope) })
 	}
 	hd.openStream(paced, v.env.Scope, retrySoonMs)
 	snapshot := v.env.Live.Snapshot()
@@ -89,7 +89,7 @@ type listener struct {
 
 // admitListener authenticates and admits an event stream from its URL parameters.
 func (hd *Handler) admitListener(ctx context.Context, query url.Values) (l listener, err error) {
-	if err := source.CaughtUp(ctx, hd.Places.Source); err != nil {
+	if err := source.CaughtUp(ctx, hd.Environments.Source); err != nil {
 		return l, err
 	}
 	token, pass, err := hd.verify(query.Get("st"), query.Get("since"), time.Now())
@@ -97,7 +97,7 @@ func (hd *Handler) admitListener(ctx context.Context, query url.Values) (l liste
 		return l, err
 	}
 	l.token, l.client = pass, token.client()
-	l.env, err = hd.Places.For(token.scope, auth.Caller{Token: pass}.View().Filter)
+	l.env, err = hd.Environments.For(token.scope, auth.Caller{Token: pass}.View().Filter)
 	if err != nil {
 		return l, err
 	}

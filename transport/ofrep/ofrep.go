@@ -44,13 +44,13 @@ type Handler struct {
 
 // Config holds the handler's dependencies. All fields are required.
 type Config struct {
-	Auth     *auth.Authenticator
-	Places   *source.ServedEnvironments
-	Streams  *limit.Streams
-	Meters   *metrics.Set
-	Prefix   string // path prefix under which a proxy publishes this server; may be empty
-	NotFound http.HandlerFunc
-	Logger   *slog.Logger
+	Auth         *auth.Authenticator
+	Environments *source.ServedEnvironments
+	Streams      *limit.Streams
+	Meters       *metrics.Set
+	Prefix       string // path prefix under which a proxy publishes this server; may be empty
+	NotFound     http.HandlerFunc
+	Logger       *slog.Logger
 
 	// PeerMayLag reports whether another server may have missed writes since the last keep-alive. It must not block, and may be nil.
 	PeerMayLag func() bool
@@ -129,7 +129,7 @@ func (hd *Handler) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		hd.serveEvents(w, r)
 		return
 	}
-	if err := source.CaughtUp(r.Context(), hd.Places.Source); err != nil {
+	if err := source.CaughtUp(r.Context(), hd.Environments.Source); err != nil {
 		hd.unavailable(w, model.Scope{}, key, err)
 		return
 	}
@@ -174,7 +174,7 @@ func (hd *Handler) stampHeaders(h http.Header, scope model.Scope) {
 	if h["Hoist-Epoch"] != nil {
 		return
 	}
-	epoch, revision := hd.Places.Source.At(scope)
+	epoch, revision := hd.Environments.Source.At(scope)
 	s := hd.stamp.Load()
 	if s == nil || s.number != revision || s.epochText != epoch {
 		s = &stamp{epochText: epoch, number: revision, epoch: []string{epoch}, revision: []string{source.FormatRevision(revision)}}
@@ -189,7 +189,7 @@ func (hd *Handler) stampHeaders(h http.Header, scope model.Scope) {
 }
 
 func (hd *Handler) age(scope model.Scope) []string {
-	ms := hd.Places.Source.Age(scope) / time.Millisecond
+	ms := hd.Environments.Source.Age(scope) / time.Millisecond
 	if ms >= 0 && ms < agesKept {
 		return hd.ages[ms]
 	}

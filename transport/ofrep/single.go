@@ -26,7 +26,7 @@ func (hd *Handler) serveSingle(w http.ResponseWriter, r *http.Request, v caller,
 		hd.rejectRequest(w, scope, key, err)
 		return
 	}
-	if other := hd.Places.Others[scope].Of(key); other != nil {
+	if other := hd.Environments.Federated[scope].Of(key); other != nil {
 		hd.serveFederatedSingle(other, w, r, v, key, j)
 		return
 	}
@@ -47,8 +47,8 @@ func (hd *Handler) serveSingle(w http.ResponseWriter, r *http.Request, v caller,
 	result := hd.evaluate(snapshot, flag, &j.context)
 	p.RecordUse(v.application(r), flag, &result, &j.context)
 	p.Count(metrics.OFREP, key, &result) // count before Shown removes the rollout label
-	hd.Places.Exposed(p, key, &result, &j.context)
-	hd.Places.Traces.Done(r.Header, scope, key, revision, &result)
+	hd.Environments.Exposed(p, key, &result, &j.context)
+	hd.Environments.Traces.Done(r.Header, scope, key, revision, &result)
 	result = v.Shown(result)
 	if result.ErrorCode != "" {
 		hd.fail(w, scope, http.StatusBadRequest, key, result.ErrorCode, source.EvaluationDetail(result))
@@ -86,19 +86,19 @@ func (hd *Handler) awaitEnvironment(r *http.Request, v caller) (*source.ServedEn
 			return nil, err
 		}
 	}
-	return hd.Places.For(v.scope, v.Filter)
+	return hd.Environments.For(v.scope, v.Filter)
 }
 
 func (hd *Handler) awaitMinRevision(r *http.Request, scope model.Scope, demanded string) error {
 	epoch, revision, ok := source.ParsePosition(demanded)
-	now, applied := hd.Places.Source.At(scope)
+	now, applied := hd.Environments.Source.At(scope)
 	switch {
 	case !ok:
 		return &model.Error{Kind: model.KindMalformed, Detail: "Hoist-Min-Revision must be <epoch>.<revision>"}
 	case epoch != now:
 		return source.RestoredError(epoch, now, applied)
 	}
-	return source.AwaitRevision(r.Context(), hd.Places.Source, scope, revision, source.MinRevisionWait)
+	return source.AwaitRevision(r.Context(), hd.Environments.Source, scope, revision, source.MinRevisionWait)
 }
 
 // unavailable sends the error response for a request that this server cannot evaluate now, or whose environment does not exist.

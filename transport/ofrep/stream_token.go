@@ -96,7 +96,7 @@ func (hd *Handler) verify(text, since string, now time.Time) (streamToken, *auth
 		}
 	}
 	// Re-sign and compare the whole string rather than only the MAC, so that non-canonical encodings are rejected.
-	epoch, _ := hd.Places.Source.At(t.scope)
+	epoch, _ := hd.Environments.Source.At(t.scope)
 	for _, epoch := range []string{epoch, epochOf(since)} {
 		if hmac.Equal([]byte(t.sign(hd.signingKey(p, t.scope, epoch))), []byte(text)) {
 			return t, p, nil

@@ -50,7 +50,7 @@ func (hd *Handler) serveUsage(w http.ResponseWriter, r *http.Request, v caller) 
 	for _, read := range report.Reads {
 		flag, _, ok := snapshot.Flag(read.Flag)
 		switch {
-		case hd.Places.Others[v.scope].Of(read.Flag) != nil: // its source has counted the bulk request
+		case hd.Environments.Federated[v.scope].Of(read.Flag) != nil: // its source has counted the bulk request
 		case !ok || !v.Sees(flag):
 			p.Usage.NotFound(application, read.Flag, flag, nil)
 		default:

@@ -78,8 +78,8 @@ func (a *Adapter) describeAPI(routes []Route, version string) ([]byte, error) {
 		return nil, err
 	}
 	permissions, mux := map[string]auth.Permission{}, http.NewServeMux() // resolves a path to its route
-	for _, r := range append(slices.Clip(routes), Route{Pattern: "GET " + OpenAPIPath, Asks: auth.Permission{Verb: auth.Public}}) {
-		permissions[r.Pattern] = r.Asks
+	for _, r := range append(slices.Clip(routes), Route{Pattern: "GET " + OpenAPIPath, Permission: auth.Permission{Verb: auth.Public}}) {
+		permissions[r.Pattern] = r.Permission
 		mux.Handle(r.Pattern, http.NotFoundHandler())
 	}
 	paths := map[string]document{}

@@ -53,9 +53,9 @@ const MaxRequestID = 64
 
 // Route is a REST endpoint with the permission that it requires.
 type Route struct {
-	Pattern string // an http.ServeMux pattern
-	Asks    auth.Permission
-	Serve   func(context.Context, *Call) (*Reply, error)
+	Pattern    string // an http.ServeMux pattern
+	Permission auth.Permission
+	Serve      func(context.Context, *Call) (*Reply, error)
 }
 
 // On returns a Route. It keeps route tables compact.
@@ -90,7 +90,7 @@ type Reply struct {
 func (a *Adapter) Handle(one Route) http.HandlerFunc {
 	return func(w http.ResponseWriter, r *http.Request) {
 		r = withQueryToken(r)
-		c, err := a.newCall(w, r, one.Asks)
+		c, err := a.newCall(w, r, one.Permission)
 		var out *Reply
 		if err == nil {
 			out, err = one.Serve(r.Context(), c)

@@ -112,7 +112,7 @@ func (s auditService) Verify(ctx context.Context, _ *hoistv1.VerifyAuditRequest)
 		return nil, err
 	}
 	out := &hoistv1.VerifyAuditResponse{
-		Rows:     report.Rows,
+		Rows:     report.Events,
 		First:    report.First,
 		Last:     report.Last,
 		Hash:     report.Hash,

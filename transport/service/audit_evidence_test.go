@@ -24,11 +24,11 @@ type gappedLedger struct {
 	isMissing func(seq uint64) bool
 }
 
-func (l *gappedLedger) Rows(after uint64, limit, _ int) ([]model.Written, error) {
+func (l *gappedLedger) AuditEvents(after uint64, limit, _ int) ([]model.Written, error) {
 	for l.isMissing(after + 1) {
 		after++
 	}
-	rows, err := l.memoryLedger.Rows(after, limit, 0)
+	rows, err := l.memoryLedger.AuditEvents(after, limit, 0)
 	return slices.DeleteFunc(slices.Clone(rows), func(w model.Written) bool { return l.isMissing(w.Seq) }), err
 }
 

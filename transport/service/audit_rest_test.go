@@ -36,13 +36,13 @@ func (l *memoryLedger) Find(want model.AuditFilter, before uint64, limit int) (o
 	return out, nil
 }
 
-func (l *memoryLedger) Rows(after uint64, limit, _ int) ([]model.Written, error) {
+func (l *memoryLedger) AuditEvents(after uint64, limit, _ int) ([]model.Written, error) {
 	return l.events[min(int(after), len(l.events)):min(int(after)+limit, len(l.events))], nil
 }
 
 func (l *memoryLedger) Verify() (model.AuditReport, error) {
 	seq, hash := l.Head()
-	return model.AuditReport{Rows: seq, First: 1, Last: seq, Hash: hash}, nil
+	return model.AuditReport{Events: seq, First: 1, Last: seq, Hash: hash}, nil
 }
 
 // copyEventsFrom copies all of the node's current audit events into the ledger.

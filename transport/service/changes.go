@@ -77,9 +77,9 @@ func (s changeService) Move(ctx context.Context, r *hoistv1.MoveChangeRequest) (
 	case len(r.GetReviewers()) > 0:
 		err = rest.Malformed("reviewers", "only the action request-review takes reviewers")
 	default:
-		receipt, err = s.ops.Move(ctx, req, operations.FindChange, fsm.TransitionChange{
+		receipt, err = s.ops.Transition(ctx, req, operations.FindChange, fsm.TransitionChange{
 			ID:      r.GetId(),
-			Move:    move,
+			Action:  move,
 			Comment: r.GetComment(),
 			Hash:    r.GetDiffHash(),
 			At:      unixMillis(r.GetScheduledAt()),

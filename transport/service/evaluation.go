@@ -26,12 +26,12 @@ import (
 
 // EvaluationService implements hoist.v1.EvaluationService.
 type EvaluationService struct {
-	Auth     *auth.Authenticator
-	Places   *source.ServedEnvironments
-	Streams  *limit.Streams
-	Previews Semaphore     // limits concurrent previews, which are expensive
-	Peers    peers.Cluster // provides the recent contexts of all servers
-	Memory   *limit.Memory // admits forecasts and watches; nil: no limit
+	Auth               *auth.Authenticator
+	ServedEnvironments *source.ServedEnvironments
+	Streams            *limit.Streams
+	Previews           Semaphore     // limits concurrent previews, which are expensive
+	Peers              peers.Cluster // provides the recent contexts of all servers
+	Memory             *limit.Memory // admits forecasts and watches; nil: no limit
 }
 
 // evaluationInput holds the caller's view, the environment and the context of an evaluation.
@@ -61,11 +61,11 @@ func (s EvaluationService) prepareEvaluation(
 		return evaluationInput{}, err
 	}
 	scope := caller.Scope(environment)
-	if err := source.Await(ctx, s.Places.Source, scope, read); err != nil {
+	if err := source.Await(ctx, s.ServedEnvironments.Source, scope, read); err != nil {
 		return evaluationInput{}, err
 	}
-	out.federated = s.Places.Others[scope]
-	out.environment, err = s.Places.For(scope, out.Filter)
+	out.federated = s.ServedEnvironments.Federated[scope]
+	out.environment, err = s.ServedEnvironments.For(scope, out.Filter)
 	if err == nil && !out.Trial {
 		out.environment.Clients.Evaluated(clients.Connect, caller.Record(), usage.ChosenName(caller.Record(), requestHeader(ctx)))
 	}
@@ -93,7 +93,7 @@ func (s EvaluationService) Evaluate(ctx context.Context, r *hoistv1.EvaluateRequ
 	if err != nil {
 		return nil, err
 	}
-	snapshot, at := s.Places.Snapshot(input.environment)
+	snapshot, at := s.ServedEnvironments.Snapshot(input.environment)
 	if other := input.federated.Of(r.GetKey()); other != nil {
 		a, err := other.Evaluate(ctx, input.View, r.GetKey(), &input.context)
 		if err := cmp.Or(err, source.EvaluationError(r.GetKey(), a.Result)); err != nil {
@@ -107,14 +107,14 @@ func (s EvaluationService) Evaluate(ctx context.Context, r *hoistv1.EvaluateRequ
 		result = snapshot.EvaluateCompiled(flag, &input.context)
 		if !input.Trial {
 			input.environment.RecordUse(input.application, flag, &result, &input.context)
-			s.Places.Exposed(input.environment, flag.Key(), &result, &input.context)
+			s.ServedEnvironments.Exposed(input.environment, flag.Key(), &result, &input.context)
 		}
 	} else if !input.Trial {
 		input.environment.Usage.NotFound(input.application, r.GetKey(), flag, &input.context)
 	}
 	input.environment.Count(metrics.Connect, r.GetKey(), &result)
 	if call, served := connect.CallInfoForHandlerContext(ctx); served {
-		s.Places.Traces.Done(call.RequestHeader(), input.environment.Scope, r.GetKey(), revision, &result)
+		s.ServedEnvironments.Traces.Done(call.RequestHeader(), input.environment.Scope, r.GetKey(), revision, &result)
 	}
 	result = input.Shown(result) // last, because it may remove the label that the counters use
 	if err := source.EvaluationError(r.GetKey(), result); err != nil {
@@ -132,7 +132,7 @@ func (s EvaluationService) EvaluateAll(ctx context.Context, r *hoistv1.EvaluateA
 	if err != nil {
 		return nil, err
 	}
-	snapshot, at := s.Places.Snapshot(input.environment)
+	snapshot, at := s.ServedEnvironments.Snapshot(input.environment)
 	if !input.Trial {
 		input.environment.RecordBulkUse(input.application, &input.context)
 	}
@@ -177,7 +177,7 @@ func (s EvaluationService) Explain(ctx context.Context, r *hoistv1.ExplainReques
 	if err != nil {
 		return nil, err
 	}
-	snapshot, at := s.Places.Snapshot(input.environment)
+	snapshot, at := s.ServedEnvironments.Snapshot(input.environment)
 	if other := input.federated.Of(r.GetKey()); other != nil {
 		return nil, other.NoDefinitionError("explain", r.GetKey())
 	}
@@ -189,7 +189,7 @@ func (s EvaluationService) Explain(ctx context.Context, r *hoistv1.ExplainReques
 			return nil, &model.Error{Kind: model.KindDenied, Op: "explain", Target: "at",
 				Detail: "a scoped server token cannot read earlier revisions; omit at, or use an admin token"}
 		}
-		if snapshot, err = s.Places.Source.Past(input.environment.Scope, r.GetKey(), r.GetAt()); err != nil {
+		if snapshot, err = s.ServedEnvironments.Source.Past(input.environment.Scope, r.GetKey(), r.GetAt()); err != nil {
 			return nil, err
 		}
 	}
@@ -208,7 +208,7 @@ func (s EvaluationService) Explain(ctx context.Context, r *hoistv1.ExplainReques
 func (s EvaluationService) explainFuture(
 	ctx context.Context, input *evaluationInput, r *hoistv1.ExplainRequest, position *hoistv1.Position,
 ) (*hoistv1.ExplainResponse, error) {
-	local, isServer := s.Places.Source.(source.Local)
+	local, isServer := s.ServedEnvironments.Source.(source.Local)
 	switch {
 	case r.GetAt() != 0:
 		return nil, rest.Malformed("futureTime", "cannot be combined with at; omit one of them")

@@ -13,9 +13,9 @@ import (
 
 // EventService implements hoist.v1.EventService and its REST equivalent, POST /api/v1/events.
 type EventService struct {
-	Auth   *auth.Authenticator
-	Places *source.ServedEnvironments
-	Events Events
+	Auth               *auth.Authenticator
+	ServedEnvironments *source.ServedEnvironments
+	Events             Events
 }
 
 // EventsPath is the REST path for event batches.
@@ -34,5 +34,5 @@ func (s EventService) Record(ctx context.Context, r *hoistv1.RecordEventsRequest
 func (s EventService) Route() rest.Route { return restapi.EventRoute(s.recorder()) }
 
 func (s EventService) recorder() operations.EventRecorder {
-	return operations.EventRecorder{Places: s.Places, Events: s.Events}
+	return operations.EventRecorder{ServedEnvironments: s.ServedEnvironments, Events: s.Events}
 }

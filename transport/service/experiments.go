@@ -50,8 +50,8 @@ func (s experimentService) Move(ctx context.Context, r *hoistv1.MoveExperimentRe
 	if err != nil {
 		return nil, err
 	}
-	receipt, err := s.ops.Move(ctx, req, fsm.TransitionExperiment{
-		Scope: scope, Key: r.GetKey(), Move: model.ExperimentAction(r.GetMove()), Variant: r.GetVariant(), Reason: r.GetReason(),
+	receipt, err := s.ops.Transition(ctx, req, fsm.TransitionExperiment{
+		Scope: scope, Key: r.GetKey(), Action: model.ExperimentAction(r.GetMove()), Variant: r.GetVariant(), Reason: r.GetReason(),
 	}, r.GetEnable())
 	return s.response(scope, r.GetKey(), receipt, err)
 }

@@ -36,8 +36,8 @@ func (l *laggingLedger) Find(want model.AuditFilter, before uint64, limit int) (
 	return l.visibleLedger().Find(want, before, limit)
 }
 
-func (l *laggingLedger) Rows(after uint64, limit, bytes int) ([]model.Written, error) {
-	return l.visibleLedger().Rows(after, limit, bytes)
+func (l *laggingLedger) AuditEvents(after uint64, limit, bytes int) ([]model.Written, error) {
+	return l.visibleLedger().AuditEvents(after, limit, bytes)
 }
 
 // writeMoreEventsThanKept creates the configs c-0, c-1 and so on, and returns all audit events. The state drops the first 400 or more.

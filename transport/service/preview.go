@@ -21,7 +21,7 @@ func (s EvaluationService) Preview(ctx context.Context, r *hoistv1.PreviewReques
 	if err != nil {
 		return nil, err
 	}
-	previews := operations.NewPreviewer(s.Places, s.Peers, s.Previews)
+	previews := operations.NewPreviewer(s.ServedEnvironments, s.Peers, s.Previews)
 	if r.GetAttribute() != "" {
 		if r.GetFlag() != nil || r.GetChangeId() != "" {
 			return nil, evaluator.Problems{

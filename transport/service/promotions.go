@@ -75,9 +75,9 @@ func (s promotionService) Move(ctx context.Context, r *hoistv1.MovePromotionRequ
 	if err != nil {
 		return nil, err
 	}
-	receipt, err := s.ops.Move(ctx, req, operations.FindPromotion, fsm.TransitionChange{
+	receipt, err := s.ops.Transition(ctx, req, operations.FindPromotion, fsm.TransitionChange{
 		ID:      r.GetId(),
-		Move:    operations.ParsePromotionAction(r.GetMove()),
+		Action:  operations.ParsePromotionAction(r.GetMove()),
 		Comment: r.GetComment(),
 		Force:   r.GetForce(),
 		Hash:    r.GetDiffHash(),

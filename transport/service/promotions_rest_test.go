@@ -348,7 +348,7 @@ func TestApprovalsREST_PaginationSurvivesDroppedCursor(t *testing.T) {
 		})
 		env, _ := d.node.Store.State().Environment(apitest.DevScope.Tenant, apitest.DevScope.Environment)
 		opened, _ := env.Opened(receipt.Revision)
-		d.node.Write(t, fsm.TransitionChange{Scope: apitest.DevScope, ID: opened.ID, Move: fsm.ChangeActionCancel})
+		d.node.Write(t, fsm.TransitionChange{Scope: apitest.DevScope, ID: opened.ID, Action: fsm.ChangeActionCancel})
 	}
 	ended()
 	ended()

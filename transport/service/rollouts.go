@@ -57,7 +57,7 @@ func (s rolloutService) List(ctx context.Context, r *hoistv1.ListRolloutsRequest
 
 // Move performs an operator action such as pause, promote or abort. fsm checks that the current phase permits it.
 func (s rolloutService) Move(ctx context.Context, r *hoistv1.MoveRolloutRequest) (*hoistv1.MoveRolloutResponse, error) {
-	return callWrite(ctx, s.handler, r, s.ops.Move)
+	return callWrite(ctx, s.handler, r, s.ops.Transition)
 }
 
 // Watch sends the rollout whenever its revision or the environment's freezes change. Transitions in quick succession can be coalesced. The

@@ -43,16 +43,16 @@ func (s scheduleService) Create(ctx context.Context, r *hoistv1.CreateScheduleRe
 
 func decodeScheduleRequest(m *hoistv1.Schedule) (*operations.ScheduleRequest, error) {
 	in := operations.ScheduleRequest{
-		Name:     m.GetName(),
-		Flag:     m.GetFlag(),
-		Rule:     m.GetRule(),
-		Action:   m.GetAction(),
-		Start:    operations.TimestampText(m.GetStart()),
-		End:      operations.TimestampText(m.GetEnd()),
-		Cron:     m.GetCron(),
-		Zone:     m.GetTimezone(),
-		Land:     m.GetLand(),
-		Metadata: m.GetMetadata(),
+		Name:      m.GetName(),
+		Flag:      m.GetFlag(),
+		Rule:      m.GetRule(),
+		Action:    m.GetAction(),
+		Start:     operations.TimestampText(m.GetStart()),
+		End:       operations.TimestampText(m.GetEnd()),
+		Cron:      m.GetCron(),
+		Zone:      m.GetTimezone(),
+		Permanent: m.GetLand(),
+		Metadata:  m.GetMetadata(),
 	}
 	if v := m.GetTargetValue(); v != nil {
 		data, err := protojson.Marshal(v)

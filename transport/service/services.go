@@ -31,26 +31,26 @@ import (
 
 // Config holds the dependencies of the services.
 type Config struct {
-	Store     *fsm.Store
-	Node      source.Node   // accepts proposals
-	Source    source.Source // reports the age of the state and waits for revisions
-	Auth      *auth.Authenticator
-	Places    *source.ServedEnvironments // per-environment evaluation state
-	Streams   *limit.Streams             // counts and limits open streams
-	Peers     peers.Cluster              // queries all servers
-	Clients   *clients.Directory         // the clients of all servers and edges
-	Usage     *usage.Store               // the evaluation counts of all servers
-	TokenUse  *tokenuse.Tracker          // nil: tokens are listed without their last use and claims
-	Previews  Semaphore                  // shared with EvaluationService
-	Admin     ClusterAdmin               // nil: ClusterService returns unimplemented
-	Rollouts  Ledger                     // nil: rollout history is limited to what the state holds
-	Ledger    Ledger                     // nil: the audit log is limited to the recent events in the state
-	Calendars Calendars                  // nil: schedules cannot be created
-	Plans     Plans                      // nil: rollouts cannot be started
-	Events    Events                     // nil: exposures and outcomes are not recorded
-	Judge     Analyzer                   // nil: experiments have no results
-	Memory    *limit.Memory              // nil: a separate memory budget
-	Version   string                     // build version, for the cluster status
+	Store              *fsm.Store
+	Node               source.Node   // accepts proposals
+	Source             source.Source // reports the age of the state and waits for revisions
+	Auth               *auth.Authenticator
+	ServedEnvironments *source.ServedEnvironments // per-environment evaluation state
+	Streams            *limit.Streams             // counts and limits open streams
+	Peers              peers.Cluster              // queries all servers
+	Clients            *clients.Directory         // the clients of all servers and edges
+	Usage              *usage.Store               // the evaluation counts of all servers
+	TokenUse           *tokenuse.Tracker          // nil: tokens are listed without their last use and claims
+	Previews           Semaphore                  // shared with EvaluationService
+	Admin              ClusterAdmin               // nil: ClusterService returns unimplemented
+	Rollouts           Ledger                     // nil: rollout history is limited to what the state holds
+	Ledger             Ledger                     // nil: the audit log is limited to the recent events in the state
+	Calendars          Calendars                  // nil: schedules cannot be created
+	Plans              Plans                      // nil: rollouts cannot be started
+	Events             Events                     // nil: exposures and outcomes are not recorded
+	Judge              Analyzer                   // nil: experiments have no results
+	Memory             *limit.Memory              // nil: a separate memory budget
+	Version            string                     // build version, for the cluster status
 
 	Notifications Notifications  // nil: notification targets cannot be created
 	Logger        *slog.Logger   // nil: nothing is logged
@@ -70,8 +70,8 @@ func New(cfg Config) *Services {
 	ops := operations.New(operations.Config{
 		Store: cfg.Store, Node: cfg.Node, Source: cfg.Source, Auth: cfg.Auth, Peers: cfg.Peers, Clients: cfg.Clients, Usage: cfg.Usage,
 		Memory: cfg.Memory, Logger: cmp.Or(cfg.Logger, slog.New(slog.DiscardHandler)),
-		Previews: operations.NewPreviewer(cfg.Places, cfg.Peers, cfg.Previews),
-		Events:   operations.EventRecorder{Places: cfg.Places, Events: cfg.Events},
+		Previews: operations.NewPreviewer(cfg.ServedEnvironments, cfg.Peers, cfg.Previews),
+		Events:   operations.EventRecorder{ServedEnvironments: cfg.ServedEnvironments, Events: cfg.Events},
 		Ledger:   cfg.Ledger, RolloutLedger: cfg.Rollouts, Calendars: cfg.Calendars, Plans: cfg.Plans,
 		Analyzer: cfg.Judge, Notifications: cfg.Notifications, SignOn: cfg.SignOn,
 	})
@@ -140,7 +140,9 @@ func (s *Services) Connect(common ...connect.HandlerOption) []Mounted {
 }
 
 // Routes returns the REST routes.
-func (s *Services) Routes() []rest.Route { return restapi.Routes(s.ops, s.cfg.Places, s.cfg.Memory) }
+func (s *Services) Routes() []rest.Route {
+	return restapi.Routes(s.ops, s.cfg.ServedEnvironments, s.cfg.Memory)
+}
 
 // Flags returns the flag service.
 func (s *Services) Flags() FlagService { return FlagService{s.handler, s.ops.Items} }

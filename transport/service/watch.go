@@ -88,7 +88,7 @@ func (s EvaluationService) Watch(ctx context.Context, r *hoistv1.WatchRequest, o
 	defer release()
 	idle := time.Now()
 	for {
-		snapshot, at := s.Places.Snapshot(input.environment)
+		snapshot, at := s.ServedEnvironments.Snapshot(input.environment)
 		if snapshot.Epoch() == "" {
 			return input.environment.NotReady()
 		}

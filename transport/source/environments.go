@@ -18,15 +18,15 @@ import (
 
 // ServedEnvironment holds the per-environment state for serving evaluations: the live snapshot, resolved counters and handler caches.
 type ServedEnvironment struct {
-	Use     *client.Use     // records which flags are evaluated
-	People  *RecentContexts // recent contexts for previews; nil if previews are off
-	Clients *clients.Environment
-	Usage   *usage.Meter // counts evaluations by application; may be nil
-	Scope   model.Scope
-	Live    *evaluator.Live
-	Counts  [metrics.APIs]metrics.Counters
-	Cohort  *metrics.Cohorts // counts what rollouts serve
-	Cache   sync.Map         // per-handler data derived from the flags; freed with the environment
+	Use            *client.Use     // records which flags are evaluated
+	RecentContexts *RecentContexts // recent contexts for previews; nil if previews are off
+	Clients        *clients.Environment
+	Usage          *usage.Meter // counts evaluations by application; may be nil
+	Scope          model.Scope
+	Live           *evaluator.Live
+	Counts         [metrics.APIs]metrics.Counters
+	Cohort         *metrics.Cohorts // counts what rollouts serve
+	Cache          sync.Map         // per-handler data derived from the flags; freed with the environment
 
 	withEarlyKills *evaluator.Live // set on an edge, unless isFiltered
 
@@ -56,7 +56,7 @@ func (e *ServedEnvironment) Count(d metrics.API, flag string, r *evaluator.Resul
 func (e *ServedEnvironment) RecordUse(a usage.Application, flag *evaluator.Compiled, r *evaluator.Result, c *evaluator.Context) {
 	e.Use.Named(flag)
 	e.Usage.Evaluated(a, flag, r.Variant, c)
-	e.People.Record(originOf(a), c)
+	e.RecentContexts.Record(originOf(a), c)
 }
 
 // RecordBulkUse records that an application evaluated all flags in one request.
@@ -77,7 +77,7 @@ func (e *ServedEnvironment) RecordBulkRead(a usage.Application, read usage.BulkR
 	}
 	e.Usage.Bulk(a, read, e.scopeTag, c)
 	if c != nil {
-		e.People.Record(originOf(a), c)
+		e.RecentContexts.Record(originOf(a), c)
 	}
 }
 
@@ -95,7 +95,7 @@ type ServedEnvironments struct {
 	recordsContexts bool                                               // environments record recent contexts
 	reportedOnly    bool                                               // only the contexts that SDKs report, not those of evaluations
 	Traces          *trace.Evaluations                                 // nil: none; set before the first request
-	Others          map[model.Scope]*FederatedSources                  // an edge's federated sources; set before the first request
+	Federated       map[model.Scope]*FederatedSources                  // an edge's federated sources; set before the first request
 	Known           atomic.Pointer[map[model.Scope]*ServedEnvironment] // copy-on-write
 	add             sync.Mutex                                         // serializes updates of Known
 }
@@ -143,8 +143,8 @@ func (s *ServedEnvironments) Find(scope model.Scope) *ServedEnvironment {
 		p.Usage = s.Usage.Meter(scope)
 	}
 	if s.recordsContexts {
-		p.People = newRecentContexts(contextMemoryBudget)
-		p.People.reportedOnly = s.reportedOnly
+		p.RecentContexts = newRecentContexts(contextMemoryBudget)
+		p.RecentContexts.reportedOnly = s.reportedOnly
 	}
 	for api := range metrics.APIs {
 		p.Counts[api] = s.meters.Reasons(scope, api)
@@ -183,7 +183,7 @@ func (s *ServedEnvironments) Forget(scope model.Scope) {
 // replace publishes next and divides the recent-context budget equally among its environments. The caller holds s.add.
 func (s *ServedEnvironments) replace(next map[model.Scope]*ServedEnvironment) {
 	for _, p := range next {
-		p.People.setBudget(contextMemoryBudget / len(next))
+		p.RecentContexts.setBudget(contextMemoryBudget / len(next))
 	}
 	s.Known.Store(&next)
 }

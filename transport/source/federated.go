@@ -33,8 +33,8 @@ type Provider interface {
 	Evaluate(ctx context.Context, v View, key string, c *evaluator.Context) (Result, error)
 	// EvaluateAll evaluates every flag visible to v. On error, the results hold only the keys that the provider last knew.
 	EvaluateAll(ctx context.Context, v View, c *evaluator.Context) ([]Result, error)
-	// Trouble describes the provider's current error, or returns "" if it is healthy.
-	Trouble() string
+	// LastError describes the provider's current error, or returns "" if it is healthy.
+	LastError() string
 }
 
 // FederatedSource is a federated source: a source of an edge other than its upstream.
@@ -73,7 +73,7 @@ func (s *FederatedSource) NoDefinitionError(op, key string) error {
 }
 
 // FederatedSources routes the flag keys of one environment to sources. Every key has exactly one source and there is no fallback, because a
-// flag that is killed in one source must not be served from another. A nil *Others routes all keys to the upstream.
+// flag that is killed in one source must not be served from another. A nil *FederatedSources routes all keys to the upstream.
 type FederatedSources struct {
 	keys     map[string]*FederatedSource // nil values, here and in prefixes, mean the upstream
 	prefixes []prefixRoute               // the longest first
@@ -159,7 +159,7 @@ func (s *FederatedSources) Problems() (all []string) {
 		return nil
 	}
 	for _, other := range s.all {
-		if problem := other.Provider.Trouble(); problem != "" {
+		if problem := other.Provider.LastError(); problem != "" {
 			all = append(all, "source "+other.Name+": "+problem)
 		}
 	}

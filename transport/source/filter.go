@@ -81,7 +81,7 @@ func (e *filteredEnvironments) of(all *ServedEnvironment, f *Filter) *ServedEnvi
 	if !ok {
 		e.sweep()
 		found, _ = e.byID.LoadOrStore(f.id, &filteredEnvironment{ServedEnvironment: ServedEnvironment{
-			Use: all.Use, People: all.People, Clients: all.Clients, Usage: all.Usage,
+			Use: all.Use, RecentContexts: all.RecentContexts, Clients: all.Clients, Usage: all.Usage,
 			Scope: all.Scope, Counts: all.Counts, Cohort: all.Cohort,
 			Live: all.Live.Filter(f.selector.Matches, f.readsOwners()), isFiltered: true, scopeTag: usage.ScopeTag(f.selector),
 		}})

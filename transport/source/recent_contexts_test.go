@@ -84,11 +84,11 @@ func TestRecentContexts_SamplesUnderLoad(t *testing.T) {
 // Deleting an environment discards its contexts and returns its budget to the others.
 func TestServedEnvironments_DivideContextBudget(t *testing.T) {
 	environments := &ServedEnvironments{}
-	one, other := &ServedEnvironment{People: newRecentContexts(0)}, &ServedEnvironment{People: newRecentContexts(0)}
+	one, other := &ServedEnvironment{RecentContexts: newRecentContexts(0)}, &ServedEnvironment{RecentContexts: newRecentContexts(0)}
 	environments.replace(map[model.Scope]*ServedEnvironment{{Environment: "one"}: one, {Environment: "other"}: other})
-	require.Equal(t, contextMemoryBudget/4, one.People.trusted.budget)
+	require.Equal(t, contextMemoryBudget/4, one.RecentContexts.trusted.budget)
 	environments.Forget(model.Scope{Environment: "other"})
-	require.Equal(t, contextMemoryBudget/2, one.People.trusted.budget)
+	require.Equal(t, contextMemoryBudget/2, one.RecentContexts.trusted.budget)
 	require.Nil(t, (*environments.Known.Load())[model.Scope{Environment: "other"}])
 }
 

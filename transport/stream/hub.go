@@ -61,17 +61,17 @@ type Position struct {
 	Revision uint64
 }
 
-// Request describes a subscription. Form is the newest definition format that the subscriber supports, or 0 if unspecified. Age is the
+// Request describes a subscription. SchemaVersion is the newest definition format that the subscriber supports, or 0 if unspecified. Age is the
 // stream's maximum lifetime, or 0 for no limit.
 type Request struct {
-	Tenant      string
-	Environment string
-	At          Position
-	Form        uint32
-	Age         time.Duration
-	MemberEdits bool    // the subscriber supports segment member edits
-	LastChange  *Change // identifies the content at At.Revision; nil if the subscriber sends none
-	Poll        bool    // end the stream after a second, so that a buffering proxy delivers it; overrides Age
+	Tenant        string
+	Environment   string
+	At            Position
+	SchemaVersion uint32
+	Age           time.Duration
+	MemberEdits   bool    // the subscriber supports segment member edits
+	LastChange    *Change // identifies the content at At.Revision; nil if the subscriber sends none
+	Poll          bool    // end the stream after a second, so that a buffering proxy delivers it; overrides Age
 
 	Filtered        *evaluator.Live // the part of the environment that a scoped token receives; nil: all of it
 	SameToken       bool            // the subscriber received its state with the same token
@@ -120,7 +120,7 @@ func (h *Hub) Follow(ctx context.Context, r Request) (*Cursor, error) {
 		return nil, ErrUnknown
 	}
 	followed := feedKey{
-		r.Tenant, r.Environment, schemaVersionOf(r.Form), r.MemberEdits && schemaVersionOf(r.Form) == evaluator.NewestSchemaVersion,
+		r.Tenant, r.Environment, schemaVersionOf(r.SchemaVersion), r.MemberEdits && schemaVersionOf(r.SchemaVersion) == evaluator.NewestSchemaVersion,
 		r.Filtered, r.Owners,
 	}
 	served := cmp.Or(r.Filtered, live)

@@ -71,7 +71,7 @@ func TestHub_FiltersRecordsBySubscriberSchemaVersion(t *testing.T) {
 
 		followers := map[uint32]*stream.Cursor{}
 		for _, schemaVersion := range []uint32{1, newest} {
-			c, err := h.Follow(t.Context(), stream.Request{Environment: "dev", Form: schemaVersion})
+			c, err := h.Follow(t.Context(), stream.Request{Environment: "dev", SchemaVersion: schemaVersion})
 			require.NoError(t, err)
 			defer c.Close()
 			require.Len(t, summarizeRecords(decodeFrame(t, nextFrame(t, c))), 5)
@@ -103,7 +103,7 @@ func TestHub_FiltersRecordsBySubscriberSchemaVersion(t *testing.T) {
 		})
 		time.Sleep(11 * time.Second)                   // until the shared snapshot is rebuilt
 		for _, schemaVersion := range []uint32{0, 1} { // a new subscriber gets the same records
-			c, err := h.Follow(t.Context(), stream.Request{Environment: "dev", Form: schemaVersion})
+			c, err := h.Follow(t.Context(), stream.Request{Environment: "dev", SchemaVersion: schemaVersion})
 			require.NoError(t, err)
 			got := summarizeRecords(decodeFrame(t, nextFrame(t, c)))
 			require.Equal(t, plain, got["plain"])

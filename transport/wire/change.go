@@ -86,7 +86,7 @@ func encodeApprovals(list []fsm.ChangeApproval) (out []*hoistv1.ChangeApproval) 
 func encodeChangeEvents(c *fsm.Change) (out []*hoistv1.ChangeEvent) {
 	for _, e := range c.Events {
 		out = append(out, &hoistv1.ChangeEvent{Revision: e.Revision, At: millis(e.At), Actor: EncodeActor(e.Actor),
-			Move: string(e.Move), From: string(e.From), To: string(e.To), Comment: e.Comment})
+			Move: string(e.Action), From: string(e.From), To: string(e.To), Comment: e.Comment})
 	}
 	return out
 }
@@ -114,7 +114,7 @@ func StepTexts(p *model.Plan) (texts []string) {
 // causeOfChange returns why a change request or promotion has failed, was rejected, or was cancelled by the cluster.
 func causeOfChange(c *fsm.Change) string {
 	if n := len(c.Events); c.Cause == "" && n > 0 {
-		if last := c.Events[n-1]; last.Move == fsm.ChangeActionCancel && last.Actor.Kind == model.ActorSystem {
+		if last := c.Events[n-1]; last.Action == fsm.ChangeActionCancel && last.Actor.Kind == model.ActorSystem {
 			return fsm.Reword(last.Comment)
 		}
 	}

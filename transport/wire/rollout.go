@@ -21,7 +21,7 @@ import (
 // EncodeRollout converts a rollout to a message. Unless detail is set, it omits the plan, runs and events, which make up most of its size.
 func EncodeRollout(env *fsm.Environment, r *model.Rollout, detail bool) (*hoistv1.Rollout, error) {
 	m := &hoistv1.Rollout{
-		Id: r.ID, Name: r.Name, Environment: env.Key(), Flag: r.Flag, Seat: r.Seat, Candidate: r.Candidate, Stable: r.Stable,
+		Id: r.ID, Name: r.Name, Environment: env.Key(), Flag: r.Flag, Seat: r.Controls, Candidate: r.Candidate, Stable: r.Stable,
 		Phase: string(r.Phase), Reason: string(r.Reason), Cause: fsm.Reword(r.Cause), NeedsHuman: r.NeedsHuman(), Attempt: int32(r.Attempt),
 		Step: int32(r.Step), Weight: percent(r.Weight), Rings: r.Rings, CreatedAt: millis(r.CreatedAt), Since: millis(r.Since),
 		HoldEnd: optionalMillis(r.HoldEnd), EndedAt: optionalMillis(r.EndedAt),
@@ -250,12 +250,12 @@ func encodeTable(stored string) *hoistv1.MetricTable {
 }
 
 func encodeEvent(r *model.Rollout, e *model.Event) *hoistv1.RolloutEvent {
-	m := &hoistv1.RolloutEvent{Seq: e.Seq, Revision: e.Revision, At: millis(e.At), Kind: e.Kind, Move: string(e.Move),
+	m := &hoistv1.RolloutEvent{Seq: e.Seq, Revision: e.Revision, At: millis(e.At), Kind: e.Kind, Move: string(e.Action),
 		Actor: EncodeActor(e.Actor), Attempt: int32(e.Attempt), From: int32(e.From), Step: int32(e.Step), Weight: percent(e.Weight),
 		Phase: string(e.Phase), Reason: string(cmp.Or(e.Added, e.Pause)), Rule: e.Rule, Why: fsm.Reword(e.Why), Override: e.Override,
 		Summary: sentence.Event(r, e)}
-	if e.Was != nil && e.Step != e.From {
-		m.Gates = encodeGates(e.Was.Gates)
+	if e.Previous != nil && e.Step != e.From {
+		m.Gates = encodeGates(e.Previous.Gates)
 	}
 	for i := range e.Evidence {
 		x := &e.Evidence[i]

@@ -52,7 +52,7 @@ func EncodeRouteStatus(env *fsm.Environment, r *model.Route) *hoistv1.Route {
 			Note:       o.Note,
 			ReportedAt: timestampOrNil(o.At),
 
-			Keeps:     o.Keeps,
+			Keeps:     o.Stickiness,
 			HasTarget: o.HasTarget,
 			Traffic:   encodeTraffic(o.Traffic),
 		})
@@ -84,7 +84,7 @@ func EncodeRouteReport(r fsm.RouteReport) *hoistv1.RouteReport {
 	return &hoistv1.RouteReport{
 		Route: r.Route,
 		Output: &hoistv1.RouteOutput{Name: r.Name, Kind: r.Kind, Revision: r.Revision, Applied: encodeShares(r.Shares),
-			Problem: r.Problem, Note: r.Note, Keeps: r.Keeps, Traffic: encodeTraffic(r.Traffic), HasTarget: r.HasTarget},
+			Problem: r.Problem, Note: r.Note, Keeps: r.Stickiness, Traffic: encodeTraffic(r.Traffic), HasTarget: r.HasTarget},
 	}
 }
 
@@ -94,7 +94,7 @@ func DecodeRouteReport(m *hoistv1.RouteReport) (fsm.RouteReport, error) {
 	r := fsm.RouteReport{
 		Route: m.GetRoute(),
 		RouteOutput: model.RouteOutput{Name: o.GetName(), Kind: o.GetKind(), Revision: o.GetRevision(), Problem: o.GetProblem(),
-			Note: o.GetNote(), Keeps: o.GetKeeps(), Traffic: decodeTraffic(o.GetTraffic()), HasTarget: o.GetHasTarget()},
+			Note: o.GetNote(), Stickiness: o.GetKeeps(), Traffic: decodeTraffic(o.GetTraffic()), HasTarget: o.GetHasTarget()},
 	}
 	for _, s := range o.GetApplied() {
 		share, err := decodePercent("/output/applied", s.GetPercent())

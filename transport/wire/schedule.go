@@ -17,7 +17,7 @@ func EncodeSchedule(environment string, x model.Override) *hoistv1.Schedule {
 	m := &hoistv1.Schedule{
 		Id: ScheduleID(s), Name: s.Name, Environment: environment, Flag: s.Flag, Rule: s.Rule,
 		Action: string(s.Action), Start: parseInstant(s.Start),
-		End: parseInstant(s.End), Cron: s.Cron, Timezone: s.Zone, Land: s.Land, Metadata: s.Metadata,
+		End: parseInstant(s.End), Cron: s.Cron, Timezone: s.Zone, Land: s.Permanent, Metadata: s.Metadata,
 		Status: x.ScheduleStatus(), Next: parseInstant(x.Next()),
 		CreatedBy: EncodeActor(x.By), Revision: x.Revision, TargetPercentage: float64(s.Weight) / 1000,
 	}

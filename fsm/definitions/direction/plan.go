@@ -61,7 +61,7 @@ func IsStep(s *model.Schedule) bool {
 func Lasting(f *evaluator.Flag, overrides []model.Override) *evaluator.Flag {
 	for _, x := range overrides {
 		if x.Schedule != nil && x.Schedule.End == "" && x.Effect != nil {
-			f = withEffect(f, x.Seat, x.Effect)
+			f = withEffect(f, x.Controls, x.Effect)
 		}
 	}
 	return f

@@ -42,7 +42,7 @@ func (er ExposureRule) OnlyMovesUsersOff(before, after *evaluator.Flag, override
 		return false
 	}
 	isOverridden := slices.ContainsFunc(overrides, func(x model.Override) bool {
-		return x.Owner != model.OwnerKill && x.Seat != model.TargetEnabled && !EndsTarget(x.Schedule)
+		return x.Owner != model.OwnerKill && x.Controls != model.TargetEnabled && !EndsTarget(x.Schedule)
 	})
 	if !isOverridden {
 		moved := targetsMovedOff(er.Version, before, after)

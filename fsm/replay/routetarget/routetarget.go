@@ -27,7 +27,7 @@ func Missing(route *model.RoutePlan, f *evaluator.Flag, overrides []model.Overri
 		case s != nil && x.Effect == nil && x.Done():
 		case s != nil && s.Action == model.ActionEnable:
 			canBeEnabled = true
-		case x.Seat != model.TargetDefault:
+		case x.Controls != model.TargetDefault:
 		case s != nil:
 			weights[s.Variant], weights[s.Base] = model.All, model.All
 		case x.Effect != nil:

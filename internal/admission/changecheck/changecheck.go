@@ -19,14 +19,14 @@ import (
 // Verdict returns the verdict on an action, or nil if the action needs none.
 func Verdict(state *fsm.State, env *fsm.Environment, c *fsm.Change, action fsm.TransitionChange, now time.Time) *verdict.Change {
 	effect := coverage.Of(state, env, c, now)
-	if action.Move == fsm.ChangeActionValidate && c.Kind == fsm.ChangePromotion && c.Open() {
+	if action.Action == fsm.ChangeActionValidate && c.Kind == fsm.ChangePromotion && c.Open() {
 		return &verdict.Change{Revision: state.Index(), Hash: c.Hash, StartTime: c.StartTime(), Rows: effect.Rows()}
 	}
 	v := state.MergeVerdict(env, c, action)
 	if v != nil {
 		checkMergedPatterns(state, v)
 		addCoverage(v, effect, c, action)
-		if action.Move == fsm.ChangeActionRecheck {
+		if action.Action == fsm.ChangeActionRecheck {
 			v.Notice = notice(state, effect, v)
 		}
 	}

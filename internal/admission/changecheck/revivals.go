@@ -14,8 +14,8 @@ func withoutRevival(state *fsm.State, command []byte) ([]byte, error) {
 	switch conflict := state.CheckRevivals(action); {
 	case conflict == nil:
 		return command, nil
-	case action.Move == fsm.ChangeActionDue:
-		action.Move, action.Comment = fsm.ChangeActionCancel, conflict.Detail
+	case action.Action == fsm.ChangeActionDue:
+		action.Action, action.Comment = fsm.ChangeActionCancel, conflict.Detail
 		return fsm.EncodeCommand(action)
 	default:
 		return nil, conflict

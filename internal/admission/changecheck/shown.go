@@ -15,8 +15,8 @@ const maxSharedEntryBytes = 48 << 10
 
 // addCoverage adds the comparison of a request's effect to the verdict on an action.
 func addCoverage(v *verdict.Change, effect *coverage.Effect, c *fsm.Change, action fsm.TransitionChange) {
-	isApproval := action.Move == fsm.ChangeActionApprove
-	if c.Shown == nil || action.Move == fsm.ChangeActionSchedule || !isApproval && len(c.Approvals) == 0 {
+	isApproval := action.Action == fsm.ChangeActionApprove
+	if c.Shown == nil || action.Action == fsm.ChangeActionSchedule || !isApproval && len(c.Approvals) == 0 {
 		return
 	}
 	v.Inputs = effect.Inputs()
@@ -25,7 +25,7 @@ func addCoverage(v *verdict.Change, effect *coverage.Effect, c *fsm.Change, acti
 		return
 	}
 	v.Uncovered = effect.Uncovered()
-	if v.Uncovered == "" && action.Move == fsm.ChangeActionRecheck {
+	if v.Uncovered == "" && action.Action == fsm.ChangeActionRecheck {
 		v.Weakening = effect.Weakening()
 	}
 	if isApproval && mergedBytes(v) <= maxSharedEntryBytes {

@@ -64,7 +64,7 @@ func AfterRechecks(
 	for hasChanged := true; hasChanged; {
 		hasChanged = false
 		for c := range w.Outdated(ctx, after, env, now) {
-			next, receipt, err := SimulateAction(ctx, after, fsm.TransitionChange{Scope: scope, ID: c.ID, Move: fsm.ChangeActionRecheck},
+			next, receipt, err := SimulateAction(ctx, after, fsm.TransitionChange{Scope: scope, ID: c.ID, Action: fsm.ChangeActionRecheck},
 				now)
 			if err != nil {
 				return env, err
@@ -80,7 +80,7 @@ func hasUnannouncedConflict(state *fsm.State, env *fsm.Environment, c *fsm.Chang
 	if c.Status != fsm.ChangeScheduled || c.Footprint == nil || c.Footprint.Blocked {
 		return false
 	}
-	v := state.MergeVerdict(env, c, fsm.TransitionChange{Move: fsm.ChangeActionRecheck})
+	v := state.MergeVerdict(env, c, fsm.TransitionChange{Action: fsm.ChangeActionRecheck})
 	return v != nil && len(v.Conflicts) > 0
 }
 
@@ -89,5 +89,5 @@ func hasUnannouncedEffect(state *fsm.State, env *fsm.Environment, c *fsm.Change,
 		return true
 	}
 	return c.Status != fsm.ChangePending && c.Status != fsm.ChangeValidated &&
-		c.Notice != notice(state, effect, state.MergeVerdict(env, c, fsm.TransitionChange{Move: fsm.ChangeActionRecheck}))
+		c.Notice != notice(state, effect, state.MergeVerdict(env, c, fsm.TransitionChange{Action: fsm.ChangeActionRecheck}))
 }

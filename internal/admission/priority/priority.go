@@ -53,7 +53,7 @@ func Of(state *fsm.State, command fsm.Command) Level {
 	case fsm.SwitchSchedule:
 		return urgentIf(!c.Running, Ordinary)
 	case fsm.TransitionExperiment:
-		return urgentIf(c.Move == model.ExperimentPause, stoppingIf(c.Move == model.ExperimentKeep))
+		return urgentIf(c.Action == model.ExperimentPause, stoppingIf(c.Action == model.ExperimentKeep))
 	case fsm.TransitionRollout:
 		return ofRolloutAction(c)
 	case fsm.EndGuard:
@@ -162,7 +162,7 @@ func onlyDisablesRules(before, after *evaluator.Flag) bool {
 
 // ofRolloutAction lets a rollout advance by itself for exactly as long as its measurements are recorded.
 func ofRolloutAction(c fsm.TransitionRollout) Level {
-	switch c.Move {
+	switch c.Action {
 	case model.RolloutActionPause, model.RolloutActionAbort, model.RolloutActionDismiss, model.RolloutActionRollback:
 		return Urgent
 	}
@@ -187,7 +187,7 @@ func ofChangeAction(state *fsm.State, c fsm.TransitionChange) Level {
 	if ok && change.Kind == fsm.ChangeEdit && len(change.Commands()) > 0 {
 		content = lowest(state, change.Commands())
 	}
-	switch c.Move {
+	switch c.Action {
 	case fsm.ChangeActionApprove, fsm.ChangeActionApply:
 		return content
 	case fsm.ChangeActionDue:

@@ -38,8 +38,8 @@ func takesFeatureAway(state *fsm.State, c fsm.AdvanceSchedule) bool {
 	}
 	endsWindow := run.Progress.On && !next.On
 	run.Effect = run.Schedule.EffectAt(&next)
-	before := offWeight(record.Flag(), overrides, run.Seat)
-	after := offWeight(record.Flag(), append(slices.Delete(slices.Clone(overrides), at, at+1), run), run.Seat)
+	before := offWeight(record.Flag(), overrides, run.Controls)
+	after := offWeight(record.Flag(), append(slices.Delete(slices.Clone(overrides), at, at+1), run), run.Controls)
 	return after > before || endsWindow && after == before
 }
 

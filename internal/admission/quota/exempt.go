@@ -31,11 +31,11 @@ func isExempt(state *fsm.State, by model.Actor, command fsm.Command) bool {
 	case fsm.TransitionChange:
 		_, change, ok := state.Change(c.Tenant, c.ID)
 		switch {
-		case c.Move == fsm.ChangeActionCancel, c.Move == fsm.ChangeActionReject, c.Move == fsm.ChangeActionRollback,
+		case c.Action == fsm.ChangeActionCancel, c.Action == fsm.ChangeActionReject, c.Action == fsm.ChangeActionRollback,
 			ok && (change.Kind == fsm.ChangeReview || change.Reverts != ""),
 			ok && len(change.Commands()) > 0 && all(slices.Values(change.Commands())):
 			return true
-		case c.Move == fsm.ChangeActionDue: // the cluster only executes what a user has requested
+		case c.Action == fsm.ChangeActionDue: // the cluster only executes what a user has requested
 			return priority.Of(state, c) > priority.Supporting
 		}
 
@@ -49,7 +49,7 @@ func isExempt(state *fsm.State, by model.Actor, command fsm.Command) bool {
 	case fsm.EditMembers:
 		return len(c.Add) == 0
 	case fsm.TransitionRollout:
-		return c.Move != model.RolloutActionRetry
+		return c.Action != model.RolloutActionRetry
 	case fsm.PutFlag:
 		if onlyEnables(state, c) {
 			return true

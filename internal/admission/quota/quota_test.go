@@ -75,7 +75,7 @@ func (l *leader) open(scope model.Scope, c fsm.Command, action fsm.ChangeAction)
 	l.mustWrite(c)
 	env, _ := l.store.State().Environment(scope.Tenant, scope.Environment)
 	change, _ := env.Opened(l.store.State().Index())
-	return fsm.TransitionChange{Scope: scope, ID: change.ID, Move: action}
+	return fsm.TransitionChange{Scope: scope, ID: change.ID, Action: action}
 }
 
 func (l *leader) fill() {
@@ -132,7 +132,7 @@ func TestGate_RejectsGrowthHoweverItArrives(t *testing.T) {
 			l.mustWrite(fsm.SetPolicy{Scope: staging, Policy: model.Policy{RequiredApprovals: new(0)}})
 			action := l.open(staging, fsm.OpenPromotion{Scope: staging, Source: "dev", Type: fsm.PromotionFull}, fsm.ChangeActionValidate)
 			l.mustWrite(action)
-			action.Move = fsm.ChangeActionApply
+			action.Action = fsm.ChangeActionApply
 			return author, action
 		},
 	} {

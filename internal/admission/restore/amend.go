@@ -101,7 +101,7 @@ func keptKills(backup, current *fsm.State) (commands []fsm.Command) {
 		// Aborts come first, because a kill ends the rollouts of its flag. The kill of a config leaves nothing but an aborted rollout.
 		for _, r := range restored.LiveRollouts() {
 			if ended, ok := env.Rollout(r.ID); ok && r.Phase.Live() && ended.Phase.Retriable() {
-				commands = append(commands, fsm.TransitionRollout{Scope: scope, ID: r.ID, Move: model.RolloutActionAbort,
+				commands = append(commands, fsm.TransitionRollout{Scope: scope, ID: r.ID, Action: model.RolloutActionAbort,
 					Reason: keptReason(phaseText(ended.Phase)+" at "+timeText(ended.EndedAt), ended.Cause)})
 			}
 		}
@@ -111,7 +111,7 @@ func keptKills(backup, current *fsm.State) (commands []fsm.Command) {
 				commands = append(commands, fsm.TransitionChange{
 					Scope:   scope,
 					ID:      change.ID,
-					Move:    fsm.ChangeActionCancel,
+					Action:  fsm.ChangeActionCancel,
 					Comment: "it would end a kill that a restore has kept",
 				})
 			}

@@ -23,20 +23,20 @@ func loweredSplits(scope model.Scope, restored, current *fsm.Environment) (comma
 		if lowered[r.Flag] == nil {
 			lowered[r.Flag] = was.Flag()
 		}
-		before, after := model.ServeAt(lowered[r.Flag], r.Seat), model.ServeAt(is.Flag(), r.Seat)
+		before, after := model.ServeAt(lowered[r.Flag], r.Controls), model.ServeAt(is.Flag(), r.Controls)
 		if before == nil || after == nil || before.Split == nil || after.Split == nil ||
 			flagrule.WeightsOf(*after)[r.Candidate] >= flagrule.WeightsOf(*before)[r.Candidate] {
 			continue
 		}
 		for _, live := range restored.LiveRollouts() {
-			if live.Flag == r.Flag && live.Seat == r.Seat {
-				commands = append(commands, fsm.TransitionRollout{Scope: scope, ID: live.ID, Move: model.RolloutActionAbort,
+			if live.Flag == r.Flag && live.Controls == r.Controls {
+				commands = append(commands, fsm.TransitionRollout{Scope: scope, ID: live.ID, Action: model.RolloutActionAbort,
 					Reason: keptReason("lowered at "+timeText(r.EndedAt), r.Cause)})
 			}
 		}
 		split := *before.Split
 		split.Weights, split.Ranges = slices.Clone(after.Split.Weights), nil
-		lowered[r.Flag] = model.WithServe(lowered[r.Flag], r.Seat, evaluator.Serve{Split: &split})
+		lowered[r.Flag] = model.WithServe(lowered[r.Flag], r.Controls, evaluator.Serve{Split: &split})
 		commands = append(commands, fsm.PutFlag{Scope: scope, Flag: lowered[r.Flag]})
 	}
 	return commands

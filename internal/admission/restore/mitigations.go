@@ -70,13 +70,13 @@ func keptPauses(scope model.Scope, restored, current *fsm.Environment) (commands
 	for _, r := range restored.LiveRollouts() {
 		if is, ok := current.Rollout(r.ID); ok && is.WaitsFor(model.ReasonManual) && !r.WaitsFor(model.ReasonManual) {
 			commands = append(commands,
-				fsm.TransitionRollout{Scope: scope, ID: r.ID, Move: model.RolloutActionPause, Reason: keptReason("paused", "")})
+				fsm.TransitionRollout{Scope: scope, ID: r.ID, Action: model.RolloutActionPause, Reason: keptReason("paused", "")})
 		}
 	}
 	for _, x := range restored.Experiments() {
 		if is, ok := current.Experiment(x.Key); ok && x.State == model.ExperimentRunning && is.State != x.State {
 			commands = append(commands,
-				fsm.TransitionExperiment{Scope: scope, Key: x.Key, Move: model.ExperimentPause, Reason: keptReason("stopped", "")})
+				fsm.TransitionExperiment{Scope: scope, Key: x.Key, Action: model.ExperimentPause, Reason: keptReason("stopped", "")})
 		}
 	}
 	return commands

@@ -22,11 +22,11 @@ func stoppedLaunches(backup *fsm.State, restored, current *fsm.Environment) (com
 	takesFeatureAway := func(run fsm.Command) bool { return priority.Of(backup, run) == priority.Urgent }
 	for _, change := range restored.ScheduledChanges() {
 		is, ok := current.Change(change.ID)
-		run := fsm.TransitionChange{Scope: scope, ID: change.ID, Move: fsm.ChangeActionDue}
+		run := fsm.TransitionChange{Scope: scope, ID: change.ID, Action: fsm.ChangeActionDue}
 		if ok && (isStillScheduled(change, is) || is.Executed > 0 && takesFeatureAway(run)) {
 			continue
 		}
-		commands = append(commands, fsm.TransitionChange{Scope: scope, ID: change.ID, Move: fsm.ChangeActionCancel,
+		commands = append(commands, fsm.TransitionChange{Scope: scope, ID: change.ID, Action: fsm.ChangeActionCancel,
 			Comment: "cancelled by a restore, because it has run, changed or been stopped since the backup"})
 	}
 	for x := range schedules(restored) {
@@ -72,7 +72,7 @@ func sharesHistory(restored, current *fsm.Environment) bool {
 
 // isStillScheduled reports whether the current version of a request is scheduled with the same time and content.
 func isStillScheduled(old, current *fsm.Change) bool {
-	isEdit := func(e fsm.ChangeEvent) bool { return e.Move == fsm.ChangeActionEdit && e.Revision > old.Revision }
+	isEdit := func(e fsm.ChangeEvent) bool { return e.Action == fsm.ChangeActionEdit && e.Revision > old.Revision }
 	return current.Status == fsm.ChangeScheduled && current.NotBefore == old.NotBefore && !slices.ContainsFunc(current.Events, isEdit)
 }
 

@@ -75,8 +75,8 @@ func TestRecord_ConversionsOfUnexposedUsersAreNoData(t *testing.T) {
 	const reason = `no data: no counted user had the event "purchase"`
 	w := experiment.RolloutResultOf(c.rollout(r.ID), "errors")
 	require.Equal(t, experiment.Undecided, w.Verdict)
-	require.Contains(t, w.Words, reason)
+	require.Contains(t, w.Summary, reason)
 	require.Equal(t, experiment.Harmless, w.ExpectingNoEvents().Verdict)
-	require.Contains(t, c.experimentResults().Words, reason)
+	require.Contains(t, c.experimentResults().Summary, reason)
 	require.Contains(t, c.experimentResults().Notes, "purchases: 0 outcomes matched, 1 unmatched")
 }

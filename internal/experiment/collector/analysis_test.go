@@ -29,7 +29,7 @@ func (c *cluster) replaceExperimentWithPlan(plan model.ExperimentPlan, metrics .
 	plan.Key, plan.Flag, plan.Arms = "analysed", "checkout", c.experiment().Arms
 	c.transitionExperiment(model.ExperimentKeep)
 	c.mustApply(fsm.PutExperiment{Scope: dev, Plan: &plan})
-	c.mustApply(fsm.TransitionExperiment{Scope: dev, Key: plan.Key, Move: model.ExperimentStart})
+	c.mustApply(fsm.TransitionExperiment{Scope: dev, Key: plan.Key, Action: model.ExperimentStart})
 	return func() *model.Experiment {
 		env, _ := c.store.State().Environment(dev.Tenant, dev.Environment)
 		x, _ := env.Experiment(plan.Key)
@@ -92,7 +92,7 @@ func TestRecord_SumsOfRatiosCapsCovariatesAndBreakdowns(t *testing.T) {
 			{clicks, clicks, views},
 			{bought, min(bought, 1), 0},
 		} {
-			one := model.OutcomeCount{People: 1, Events: int64(min(u.events, 1)),
+			one := model.OutcomeCount{Users: 1, Events: int64(min(u.events, 1)),
 				Denominator: model.DenominatorSums{Users: int64(min(u.d, 1)), Sum: u.d, Squares: u.d * u.d, Products: u.y * u.d}}
 			if metric < 2 {
 				one.Sum, one.Squares = u.y, u.y*u.y
@@ -122,7 +122,7 @@ func TestRecord_SumsOfRatiosCapsCovariatesAndBreakdowns(t *testing.T) {
 		require.Equal(t, want[metric][:], x.Metrics[metric].Arms, x.Metrics[metric].Metric.Key)
 		got, sum := map[string]int64{}, 0.0
 		for _, g := range x.Metrics[metric].Breakdown {
-			got[g.Value], sum = g.Arms[0].People+g.Arms[1].People, sum+g.Arms[1].Sum
+			got[g.Value], sum = g.Arms[0].Users+g.Arms[1].Users, sum+g.Arms[1].Sum
 		}
 		require.Equal(t, countries, got)
 		require.Equal(t, want[metric][1].Sum, sum)
@@ -168,7 +168,7 @@ func TestRecord_BreakdownIsBounded(t *testing.T) {
 	s.Record(t.Context())
 	groups := experiment.Breakdown(current(), 0)
 	require.Len(t, groups, 3*(model.MaxBreakdownValues+1))
-	users := func(g experiment.Group) int64 { return g.Arms[0].People + g.Arms[1].People }
+	users := func(g experiment.Group) int64 { return g.Arms[0].Users + g.Arms[1].Users }
 	require.Equal(t, "zurich", groups[0].Value)
 	require.EqualValues(t, blocks*10, users(groups[0]))
 	require.Equal(t, model.BreakdownKey{Attribute: "city", Other: true}, groups[20].BreakdownKey)
@@ -200,7 +200,7 @@ func TestIngest_UnusableAttributesAreReported(t *testing.T) {
 	s.Record(t.Context())
 	x := current()
 	all, _ := x.Metrics[0].Arms[0].Add(x.Metrics[0].Arms[1])
-	require.Equal(t, model.OutcomeCount{People: 9, Covariate: model.CovariateSums{Users: 1, Sum: 12.5, Squares: 156.25}}, all)
+	require.Equal(t, model.OutcomeCount{Users: 9, Covariate: model.CovariateSums{Users: 1, Sum: 12.5, Squares: 156.25}}, all)
 	require.Equal(t, []model.Rejection{{Reason: "bad_attribute", Events: 8}}, x.Intake.Rejected)
 	require.Equal(t, model.BreakdownKey{Attribute: "plan", Value: "2"}, experiment.Breakdown(x, 0)[1].BreakdownKey)
 	require.Contains(t, strings.Join(experiment.Of(x, 0).Notes, "\n"), `no counted user had the breakdown attribute "country"`)
@@ -215,7 +215,7 @@ func TestRecord_MisspeltDenominatorIsNoData(t *testing.T) {
 	s.sendEvents(collector.Events{Outcomes: []collector.Outcome{{Event: "visit", Units: userUnits(1)}}})
 	s.recordUsersAndEventsPerArm("checkout", analysedLabel, "purchase", [2]int{200, 200}, [2]int{50, 150})
 	results := experiment.Of(current(), 0)
-	require.Contains(t, results.Words, `no data: no counted user had the event "vist"`)
+	require.Contains(t, results.Summary, `no data: no counted user had the event "vist"`)
 	require.Nil(t, results.Metrics[0].Arms[1].Difference)
 	require.Equal(t, "vist", current().Intake.Rejected[0].Nearest)
 }
@@ -231,27 +231,27 @@ func TestRecord_PlannedEndRunsOneFinalTest(t *testing.T) {
 	t.Run("significant", func(t *testing.T) {
 		s, results := begin()
 		s.recordUsersAndEventsPerArm("checkout", analysedLabel, "purchase", [2]int{900, 900}, [2]int{90, 125})
-		require.Regexp(t, `^not decided yet; the planned end is in about \d+ minute`, results().Words)
+		require.Regexp(t, `^not decided yet; the planned end is in about \d+ minute`, results().Summary)
 		s.recordUsersAndEventsPerArm("checkout", analysedLabel, "purchase", [2]int{100, 100}, [2]int{10, 10})
 		const decided = `^on is better: purchases \+35.0 % \([\d.]+ to [\d.]+\) at 95 % confidence, at the planned end`
-		require.Regexp(t, decided+"$", results().Words)
+		require.Regexp(t, decided+"$", results().Summary)
 		d := results().Metrics[0].Arms[1].Difference
 		require.True(t, d.Final && d.E == 0 && d.P < 0.05 && d.Low > 0, "%+v", d)
 		require.False(t, results().Metrics[1].Arms[1].Difference.Final, "guardrails stay sequential")
 
 		s.recordUsersAndEventsPerArm("checkout", analysedLabel, "purchase", [2]int{100, 100}, [2]int{45, 10})
-		require.Regexp(t, decided+"; latest: 0 %", results().Words)
+		require.Regexp(t, decided+"; latest: 0 %", results().Summary)
 	})
 	t.Run("not significant", func(t *testing.T) {
 		s, results := begin()
 		s.recordUsersAndEventsPerArm("checkout", analysedLabel, "purchase", [2]int{1000, 1000}, [2]int{100, 120})
 		ended := results()
-		require.Regexp(t, `^no significant difference at the planned end: purchases \+20.0 % \(-`, ended.Words)
+		require.Regexp(t, `^no significant difference at the planned end: purchases \+20.0 % \(-`, ended.Summary)
 		require.False(t, ended.PlannedEndAt.IsZero())
 
 		s.recordUsersAndEventsPerArm("checkout", analysedLabel, "purchase", [2]int{50, 50},
 			[2]int{0, 18}) // a second final test would be significant
-		require.Equal(t, ended.Words, results().Words)
+		require.Equal(t, ended.Summary, results().Summary)
 		require.Equal(t, ended.PlannedEndAt, results().PlannedEndAt)
 		require.False(t, results().Metrics[0].Arms[1].Difference.Latest.Final)
 

@@ -26,7 +26,7 @@ func experimentAssignment(x *model.Experiment) assignment {
 
 func inGroupAllocation(x *model.Experiment, id string) bool {
 	bucket := bucketOf(x.Group, id)
-	for _, p := range x.Places {
+	for _, p := range x.Ranges {
 		if p.From <= bucket && bucket < p.To {
 			return true
 		}

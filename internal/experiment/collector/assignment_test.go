@@ -50,7 +50,7 @@ func TestIngest_RejectsVariantThatExperimentDoesNotAssign(t *testing.T) {
 	c.now = c.now.Add(time.Hour)
 	c.advanceTenSecondsAndRecord()
 	x := c.experiment()
-	require.EqualValues(t, 200, x.Metrics[0].Arms[0].People+x.Metrics[0].Arms[1].People)
+	require.EqualValues(t, 200, x.Metrics[0].Arms[0].Users+x.Metrics[0].Arms[1].Users)
 	require.EqualValues(t, 200, x.Intake.TwoVariants)
 	require.Equal(t, []model.Rejection{{Reason: "wrong_variant", Events: 400}}, x.Intake.Rejected)
 }
@@ -62,7 +62,7 @@ func TestIngest_RejectsUsersOutsideGroupShare(t *testing.T) {
 	plan.Key, plan.Group, plan.GroupShare = "grouped", "checkout", 30_000
 	c.transitionExperiment(model.ExperimentKeep)
 	c.mustApply(fsm.PutExperiment{Scope: dev, Plan: &plan})
-	c.mustApply(fsm.TransitionExperiment{Scope: dev, Key: plan.Key, Move: model.ExperimentStart})
+	c.mustApply(fsm.TransitionExperiment{Scope: dev, Key: plan.Key, Action: model.ExperimentStart})
 	s := c.startServer()
 	for i := range 300 {
 		e, want := evaluatedExposure(c.store.State(), "checkout", i), resultCounts{collector.Counted: 1, collector.WrongVariant: 1}
@@ -84,7 +84,7 @@ func TestIngest_AcceptsVariantsOfEveryRolloutWeight(t *testing.T) {
 		require.Equal(t, resultCounts{collector.Counted: 1, collector.WrongVariant: 1}, s.sendExposures(e, withOtherVariant(e)))
 	}
 	for range 2 {
-		c.mustApply(fsm.TransitionRollout{Scope: dev, ID: id, Move: model.RolloutActionPromote, Reason: "test"})
+		c.mustApply(fsm.TransitionRollout{Scope: dev, ID: id, Action: model.RolloutActionPromote, Reason: "test"})
 	}
 	c.now = c.now.Add(time.Second)
 	for i := range users {
@@ -105,7 +105,7 @@ func TestRolloutResultOf_CountsRolloutUsersInTwoVariants(t *testing.T) {
 	s.sendEvents(c.bannerExposureOfUser(id, 1, "on"))
 	c.now = c.now.Add(time.Minute)
 	c.advanceTenSecondsAndRecord()
-	require.Contains(t, experiment.RolloutResultOf(c.rollout(id), "errors").Words, "users in two variants: 1")
+	require.Contains(t, experiment.RolloutResultOf(c.rollout(id), "errors").Summary, "users in two variants: 1")
 }
 
 func TestRolloutResultOf_UnattributedErrorsAreNoData(t *testing.T) {
@@ -138,7 +138,7 @@ func TestRolloutResultOf_UnattributedErrorsAreNoData(t *testing.T) {
 			c.advanceTenSecondsAndRecord()
 			w := experiment.RolloutResultOf(c.rollout(r.ID), "errors")
 			require.True(t, w.NoData)
-			require.Contains(t, w.Words, `most outcomes of "error" do not match exposed users`)
+			require.Contains(t, w.Summary, `most outcomes of "error" do not match exposed users`)
 			require.Equal(t, experiment.Harmless, w.ExpectingNoEvents().Verdict)
 		})
 	}

@@ -98,7 +98,7 @@ func (e *exposure) keepAttributes(kept *recordChunks) {
 		hasCovariate = 1
 	}
 	last := kept.last()
-	b := appendRecord(*last, attributeRecord, e.subject.id, e.Person, e.At, e.Arm)
+	b := appendRecord(*last, attributeRecord, e.subject.id, e.User, e.At, e.Arm)
 	b = binary.BigEndian.AppendUint64(append(b, hasCovariate), uint64(a.Covariate))
 	for _, value := range a.Breakdown {
 		b = append(append(b, byte(len(value))), value...)

@@ -48,7 +48,7 @@ type Config struct {
 	Counters Counters         // if nil, Prometheus metrics report that they cannot be read
 	Meters   Meters           // may be nil
 	Logger   *slog.Logger     // may be nil
-	Room     int              // capacity of each account; see outcomes.Config; set by tests
+	Capacity int              // capacity of each account; see outcomes.Config; set by tests
 	Now      func() time.Time // the clock; nil: time.Now
 
 	// Export receives valid events with their original IDs and corrected times, and reports whether it stored them. It may be nil.
@@ -99,7 +99,7 @@ func New(cfg Config) *Collector {
 	if cfg.MemoryBudget == nil {
 		cfg.MemoryBudget = func(int64) int64 { return 0 }
 	}
-	cfg.Room = cmp.Or(cfg.Room, outcomes.DefaultCapacity)
+	cfg.Capacity = cmp.Or(cfg.Capacity, outcomes.DefaultCapacity)
 	c := &Collector{
 		cfg:      cfg,
 		budget:   cfg.MemoryBudget(0),
@@ -140,7 +140,7 @@ func (c *Collector) Exposed(scope model.Scope, flag string, r *evaluator.Result,
 	}
 	e := exposure{
 		subject:    s,
-		Exposure:   outcomes.Exposure{Person: s.hashUser(key), Arm: arm, At: c.cfg.Now()},
+		Exposure:   outcomes.Exposure{User: s.hashUser(key), Arm: arm, At: c.cfg.Now()},
 		attributes: s.contextAttributes(context),
 	}
 	e.assigned = age != labelOfEarlierWeight && s.assignedAtWeight(key, arm)

@@ -84,11 +84,11 @@ func experimentSetupCommands(t *testing.T, after time.Duration) []fsm.Command {
 		Plan: &model.ExperimentPlan{Key: "button", Flag: "checkout", Metric: "purchases", Guardrails: []string{"revenue", "slow"},
 			Arms: []model.ExperimentArm{{Variant: "off", Weight: model.Percent(50_000)}, {Variant: "on", Weight: model.Percent(50_000)}}},
 	},
-		fsm.TransitionExperiment{Scope: dev, Key: "button", Move: model.ExperimentStart})
+		fsm.TransitionExperiment{Scope: dev, Key: "button", Action: model.ExperimentStart})
 }
 
 func (c *cluster) transitionExperiment(m model.ExperimentAction) {
-	c.mustApply(fsm.TransitionExperiment{Scope: dev, Key: "button", Move: m})
+	c.mustApply(fsm.TransitionExperiment{Scope: dev, Key: "button", Action: m})
 }
 
 func (c *cluster) mustApply(command fsm.Command) {
@@ -116,7 +116,7 @@ func (c *cluster) startServer() *server { return c.startServerWithCapacity(0) }
 func (c *cluster) startServerWithCapacity(capacity int) *server {
 	s := &server{cluster: c}
 	s.Collector = collector.New(collector.Config{
-		Store: c.store, Cluster: s, Room: capacity, MemoryBudget: c.memoryBudget, Now: func() time.Time { return c.now },
+		Store: c.store, Cluster: s, Capacity: capacity, MemoryBudget: c.memoryBudget, Now: func() time.Time { return c.now },
 	})
 	s.SkipAssignmentCheck(!c.checksAssignments)
 	s.Open(s)
@@ -258,8 +258,8 @@ func TestRecord_CountsUsersOnceAcrossLeaders(t *testing.T) {
 	c.now = startTime.Add(8*time.Minute + 30*time.Second)
 	a.Record(t.Context())
 	some := c.experiment().Metrics[0]
-	require.Positive(t, some.Arms[0].People)
-	require.Less(t, some.Arms[0].People+some.Arms[1].People, int64(users))
+	require.Positive(t, some.Arms[0].Users)
+	require.Less(t, some.Arms[0].Users+some.Arms[1].Users, int64(users))
 
 	a.down, a.isLeader = true, false // a fails and b leads; c starts from the journal alone
 	b.isLeader = true
@@ -274,7 +274,7 @@ func TestRecord_CountsUsersOnceAcrossLeaders(t *testing.T) {
 	third.Record(t.Context())
 	third.Record(t.Context())
 	for i, m := range c.experiment().Metrics[:2] {
-		require.Equal(t, int64(users), m.Arms[0].People+m.Arms[1].People, m.Metric.Key)
+		require.Equal(t, int64(users), m.Arms[0].Users+m.Arms[1].Users, m.Metric.Key)
 		require.Equal(t, int64(users/4), m.Arms[0].Events+m.Arms[1].Events, m.Metric.Key)
 		require.InDelta(t, []float64{0, 2.5 * users / 4}[i], m.Arms[0].Sum+m.Arms[1].Sum, 1e-9)
 	}
@@ -306,8 +306,8 @@ func TestRecord_PausedExperimentCountsNoExposures(t *testing.T) {
 	s.Record(t.Context())
 	s.Record(t.Context()) // a log entry covers one round
 	rounds := c.experiment().Rounds
-	require.Equal(t, []int64{1, 1}, rounds[0].People)
-	require.Equal(t, []int64{1, 2}, rounds[1].People)
+	require.Equal(t, []int64{1, 1}, rounds[0].Users)
+	require.Equal(t, []int64{1, 2}, rounds[1].Users)
 }
 
 // The primary metric reaches the new round long before the guardrail's window has passed for the users of the previous round.
@@ -325,7 +325,7 @@ func TestRecord_CountsLongGuardrailWindowAfterPause(t *testing.T) {
 			Arms: []model.ExperimentArm{{Variant: "off", Weight: model.Percent(50_000)}, {Variant: "on", Weight: model.Percent(50_000)}}},
 	})
 	long := func(m model.ExperimentAction) {
-		c.mustApply(fsm.TransitionExperiment{Scope: dev, Key: "long", Move: m})
+		c.mustApply(fsm.TransitionExperiment{Scope: dev, Key: "long", Action: m})
 	}
 	long(model.ExperimentStart)
 	s := c.startServer()
@@ -351,8 +351,8 @@ func TestRecord_CountsLongGuardrailWindowAfterPause(t *testing.T) {
 	visitors(120)
 	env, _ := c.store.State().Environment(dev.Tenant, dev.Environment)
 	x, _ := env.Experiment("long")
-	require.Greater(t, x.Metrics[1].Arms[0].People, int64(50))
-	require.Equal(t, []int64{10, 10}, x.Rounds[0].People)
+	require.Greater(t, x.Metrics[1].Arms[0].Users, int64(50))
+	require.Equal(t, []int64{10, 10}, x.Rounds[0].Users)
 }
 
 // Most purchases come from users outside the experiment. A server drops them from memory after a while, but its journal keeps them.
@@ -382,7 +382,7 @@ func TestOpen_OldOutcomesDoNotExhaustCapacity(t *testing.T) {
 	c.now = c.now.Add(time.Hour)
 	s.Record(t.Context())
 	arms := c.experiment().Metrics[0].Arms
-	require.Equal(t, int64(users), arms[0].People+arms[1].People)
+	require.Equal(t, int64(users), arms[0].Users+arms[1].Users)
 }
 
 func TestExposed_CountsOwnEvaluations(t *testing.T) {
@@ -400,9 +400,9 @@ func TestExposed_CountsOwnEvaluations(t *testing.T) {
 	c.now = c.now.Add(time.Hour)
 	s.Record(t.Context())
 	arms := c.experiment().Metrics[0].Arms
-	require.Equal(t, int64(50), arms[0].People+arms[1].People)
-	require.Positive(t, arms[0].People)
-	require.Positive(t, arms[1].People)
+	require.Equal(t, int64(50), arms[0].Users+arms[1].Users)
+	require.Positive(t, arms[0].Users)
+	require.Positive(t, arms[1].Users)
 }
 
 func TestIngest_WritesLargeBatchInChunks(t *testing.T) {

@@ -96,13 +96,13 @@ func (r *counterReading) queryCounters(ctx context.Context, source Counters, s *
 		if !found {
 			err = cmp.Or(err, fmt.Errorf("%s has no series for variant %q", q.Total, variant))
 		}
-		block.Arms = append(block.Arms, model.OutcomeCount{People: n, Events: min(events[variant], n)})
+		block.Arms = append(block.Arms, model.OutcomeCount{Users: n, Events: min(events[variant], n)})
 		block.Excess += max(events[variant]-n, 0)
 	}
 	if events[""] > 0 {
 		err = cmp.Or(err, fmt.Errorf("%s has series without the label of the variant; they are not counted", q.Events))
 	}
-	whole := block.Excess == 0 && !slices.ContainsFunc(block.Arms, func(a model.OutcomeCount) bool { return a.People == 0 })
+	whole := block.Excess == 0 && !slices.ContainsFunc(block.Arms, func(a model.OutcomeCount) bool { return a.Users == 0 })
 	if whole || stretch.Ends || len(total) == 0 {
 		s.score(r.index, *r.metric, block)
 		r.block = block

@@ -90,9 +90,9 @@ func TestCounters_CountEachSecondOnceAndSkipPauses(t *testing.T) {
 	c.transitionExperiment(model.ExperimentPause)
 	got := c.resultsAfter(time.Hour)
 	const seconds = 2 * (3600 - 10) // a split needs time to reach every SDK
-	require.Equal(t, []model.OutcomeCount{{People: 10 * seconds, Events: seconds}, {People: 5 * seconds, Events: 2 * seconds}},
+	require.Equal(t, []model.OutcomeCount{{Users: 10 * seconds, Events: seconds}, {Users: 5 * seconds, Events: 2 * seconds}},
 		c.experiment().Metrics[0].Arms)
-	require.Regexp(t, `^on is worse: errors \+300.0 % .*requests were counted, not users`, got.Words)
+	require.Regexp(t, `^on is worse: errors \+300.0 % .*requests were counted, not users`, got.Summary)
 	require.Len(t, got.Notes, 1)
 }
 
@@ -103,7 +103,7 @@ func TestCounters_SampleRatioUsesUsersNotRequests(t *testing.T) {
 			Exposures: []collector.Exposure{checkoutExposureOfUser(1, "on"), checkoutExposureOfUser(2, "off")},
 			Outcomes:  []collector.Outcome{{Units: userUnits(1)}},
 		}))
-	require.Equal(t, []int64{1, 1}, c.resultsAfter(time.Hour).Split.People)
+	require.Equal(t, []int64{1, 1}, c.resultsAfter(time.Hour).Split.Users)
 }
 
 func TestCounters_ReportInconsistentSeries(t *testing.T) {

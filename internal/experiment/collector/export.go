@@ -101,7 +101,7 @@ func (c *Collector) exportEvaluated(exposures []exposure) {
 	}
 	rows, keys := map[model.Scope][]Exposure{}, map[model.Scope][]uint64{}
 	for _, e := range exposures {
-		s, key := e.subject, e.Person+uint64(e.Arm) // the user's hash differs per subject
+		s, key := e.subject, e.User+uint64(e.Arm) // the user's hash differs per subject
 		if _, ok := recent.keys[key]; ok {
 			continue
 		}

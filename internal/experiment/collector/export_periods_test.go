@@ -64,13 +64,13 @@ func TestExportPeriods_HaveTheWeightsAndCutoffsOfARollout(t *testing.T) {
 	export, leader := startPeriodExporter(c, "errors", new(bool)), c.startLeader()
 	leader.recordUsersAndEventsPerArm("banner", c.rollout(id).Label(), "error", [2]int{5, 5}, [2]int{1, 1})
 	for range 2 {
-		c.mustApply(fsm.TransitionRollout{Scope: dev, ID: id, Move: model.RolloutActionPromote, Reason: "test"})
+		c.mustApply(fsm.TransitionRollout{Scope: dev, ID: id, Action: model.RolloutActionPromote, Reason: "test"})
 	}
 	rows := export()
 	require.Len(t, rows, 2)
 	require.Contains(t, rows[0], " 10% 10s 6m0s")
 	require.Contains(t, rows[1], " 90% 11m10s open")
-	c.mustApply(fsm.TransitionRollout{Scope: dev, ID: id, Move: model.RolloutActionAbort, Reason: "test"})
+	c.mustApply(fsm.TransitionRollout{Scope: dev, ID: id, Action: model.RolloutActionAbort, Reason: "test"})
 	rows = export()
 	require.Contains(t, rows[0], " 10% 10s 1m10s")
 	require.Contains(t, rows[1], " 90% 11m10s 11m10s")

@@ -22,7 +22,7 @@ type exportingServer struct {
 
 func startExportingServerWithCapacity(c *cluster, capacity int) *exportingServer {
 	s := &exportingServer{server: &server{cluster: c}}
-	s.Collector = collector.New(collector.Config{Store: c.store, Cluster: s, Room: capacity, Now: func() time.Time { return c.now },
+	s.Collector = collector.New(collector.Config{Store: c.store, Cluster: s, Capacity: capacity, Now: func() time.Time { return c.now },
 		Export: func(_ model.Scope, _ time.Time, events *collector.Events) bool {
 			if !s.full {
 				s.exported.Exposures = append(s.exported.Exposures, events.Exposures...)

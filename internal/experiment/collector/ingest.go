@@ -204,12 +204,12 @@ func (in *ingestion) addExposure(e *Exposure) {
 			s.name, e.Variant, s.attribute())
 		in.batch.wrongArms = append(in.batch.wrongArms, exposure{
 			subject:  s,
-			Exposure: outcomes.Exposure{Person: s.hashUser(id), Arm: wrongArm, At: at},
+			Exposure: outcomes.Exposure{User: s.hashUser(id), Arm: wrongArm, At: at},
 		})
 	default:
 		in.batch.exposures = append(in.batch.exposures, exposure{
 			subject:      s,
-			Exposure:     outcomes.Exposure{Person: s.hashUser(id), Arm: arm, At: at},
+			Exposure:     outcomes.Exposure{User: s.hashUser(id), Arm: arm, At: at},
 			attributes:   in.attributes(s, e),
 			deduplicated: in.deduplicated,
 			assigned:     age != labelOfEarlierWeight && (s.assignedAtWeight(id, arm) || in.c.skipAssignmentCheck && s.weight != nil),
@@ -295,7 +295,7 @@ func (in *ingestion) addOutcomeForMetric(s *subject, index int, m *model.Outcome
 		return
 	case o.Event != m.Event: // the denominator of a ratio; it may have the same ID as a numerator event
 		in.appendOutcome(s, o, outcomes.Outcome{
-			Person: s.hashUser(id),
+			User:   s.hashUser(id),
 			Metric: index,
 			At:     at,
 			Value:  outcomes.DenominatorValue,
@@ -317,7 +317,7 @@ func (in *ingestion) addOutcomeForMetric(s *subject, index int, m *model.Outcome
 		value = 1
 	}
 	in.appendOutcome(s, o, outcomes.Outcome{
-		Person: s.hashUser(id),
+		User:   s.hashUser(id),
 		Metric: index,
 		At:     at,
 		Value:  int64(math.Round(value * 1e6)),

@@ -56,7 +56,7 @@ func (in *intake) rejectOutcome(metric int, r Result, n int64) {
 func (s *subject) match(o outcomes.Outcome) (match outcomes.Match, arm int) {
 	match = s.account.Match(o)
 	for _, account := range s.accounts() {
-		if first, ok := account.FirstExposure(o.Person); ok {
+		if first, ok := account.FirstExposure(o.User); ok {
 			arm = first.Arm
 		}
 		if account.Match(o) == outcomes.InWindow {

@@ -101,7 +101,7 @@ func TestRolloutResultOf_NamesTheMisspeltEvent(t *testing.T) {
 	c.advanceTenSecondsAndRecord()
 	require.Contains(
 		t,
-		experiment.RolloutResultOf(c.rollout(id), "errors").Words,
+		experiment.RolloutResultOf(c.rollout(id), "errors").Summary,
 		`exposed at this weight: 0 stable, 1 candidate; 0 outcomes matched, 0 unmatched; rejected: 1 unknown_event (of all their names, "eror" is nearest to "error")`,
 	)
 }

@@ -24,7 +24,7 @@ func (c *cluster) replaceExperimentWithWindowAndGrace(window, grace time.Duratio
 	plan.Key, plan.Guardrails = "late", []string{"revenue"}
 	c.transitionExperiment(model.ExperimentKeep)
 	c.mustApply(fsm.PutExperiment{Scope: dev, Plan: &plan})
-	c.mustApply(fsm.TransitionExperiment{Scope: dev, Key: plan.Key, Move: model.ExperimentStart})
+	c.mustApply(fsm.TransitionExperiment{Scope: dev, Key: plan.Key, Action: model.ExperimentStart})
 	return func(i int, at time.Time) collector.Exposure {
 		return collector.Exposure{
 			Flag: "checkout", Variant: []string{"off", "on"}[i%2], Label: "experiment/late", Units: userUnits(i), At: at,
@@ -37,7 +37,7 @@ func (c *cluster) usersBuyersAndRevenue() (totals [3]int64) {
 	env, _ := c.store.State().Environment(dev.Tenant, dev.Environment)
 	x, _ := env.Experiment("late")
 	for arm := range 2 {
-		totals[0] += x.Metrics[0].Arms[arm].People
+		totals[0] += x.Metrics[0].Arms[arm].Users
 		totals[1] += x.Metrics[0].Arms[arm].Events
 		totals[2] += int64(x.Metrics[1].Arms[arm].Sum)
 	}

@@ -86,7 +86,7 @@ func (c *Collector) manageMemory(running *subjects, now time.Time) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.budget = budget
-	keep := c.cfg.Room / unmatchedDivisor
+	keep := c.cfg.Capacity / unmatchedDivisor
 	if budget > 0 && total > budget/2 {
 		keep = 0
 	}

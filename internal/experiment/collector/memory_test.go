@@ -41,7 +41,7 @@ func TestIngest_ExperimentsAndRolloutsShareOneBudget(t *testing.T) {
 	require.Positive(t, leftOut)
 	c.advanceTenSecondsAndRecord()
 	require.Regexp(t, `only 1 in \d+ users is counted`, strings.Join(c.experimentResults().Notes, "\n"))
-	require.Regexp(t, `only 1 in \d+ users is counted`, experiment.RolloutResultOf(c.rollout(id), "errors").Words)
+	require.Regexp(t, `only 1 in \d+ users is counted`, experiment.RolloutResultOf(c.rollout(id), "errors").Summary)
 }
 
 // Every user buys, and only the server that takes the purchases is short of memory.
@@ -70,8 +70,8 @@ func TestRecord_AllServersAdoptTheSmallestSample(t *testing.T) {
 	c.now = c.now.Add(time.Hour)
 	c.advanceTenSecondsAndRecord()
 	for _, arm := range c.experiment().Metrics[0].Arms {
-		require.InEpsilon(t, users/2>>halvings, arm.People, 0.2)
-		require.Equal(t, arm.People, arm.Events)
+		require.InEpsilon(t, users/2>>halvings, arm.Users, 0.2)
+		require.Equal(t, arm.Users, arm.Events)
 	}
 }
 
@@ -94,7 +94,7 @@ func TestRecord_ReportsLostUsersAfterRestore(t *testing.T) {
 	c.advanceTenSecondsAndRecord()
 	c.transitionExperiment(model.ExperimentKeep)
 	caveat := "returning users count twice since " + lostAt.Format(time.RFC3339)
-	require.Contains(t, c.experimentResults().Words, "some users may be counted twice")
+	require.Contains(t, c.experimentResults().Summary, "some users may be counted twice")
 	require.Contains(t, strings.Join(c.experimentResults().Notes, "\n"), caveat)
-	require.Contains(t, experiment.RolloutResultOf(c.rollout(id), "errors").Words, caveat)
+	require.Contains(t, experiment.RolloutResultOf(c.rollout(id), "errors").Summary, caveat)
 }

@@ -35,11 +35,11 @@ func appendRecord(b []byte, kind byte, subject, user uint64, at time.Time, index
 }
 
 func appendExposure(b []byte, subject uint64, e outcomes.Exposure) []byte {
-	return appendRecord(b, exposureRecord, subject, e.Person, e.At, e.Arm)
+	return appendRecord(b, exposureRecord, subject, e.User, e.At, e.Arm)
 }
 
 func appendOutcome(b []byte, subject uint64, o outcomes.Outcome) []byte {
-	b = appendRecord(b, outcomeRecord, subject, o.Person, o.At, o.Metric)
+	b = appendRecord(b, outcomeRecord, subject, o.User, o.At, o.Metric)
 	b = binary.BigEndian.AppendUint64(b, uint64(o.Value))
 	return binary.BigEndian.AppendUint32(b, o.Event)
 }
@@ -66,7 +66,7 @@ func (c *Collector) apply(b []byte, include func(subject uint64) bool) {
 		switch {
 		case b[0] == exposureRecord:
 			if use && index < len(s.arms) {
-				s.account.Expose(outcomes.Exposure{Person: user, Arm: index, At: at})
+				s.account.Expose(outcomes.Exposure{User: user, Arm: index, At: at})
 			} else if use && index == wrongArm {
 				s.account.MarkWrongArm(user)
 			}
@@ -76,7 +76,7 @@ func (c *Collector) apply(b []byte, include func(subject uint64) bool) {
 			// which would not fit in memory.
 			if use && index < len(s.metrics) {
 				o := outcomes.Outcome{
-					Person: user,
+					User:   user,
 					Metric: index,
 					At:     at,
 					Value:  int64(binary.BigEndian.Uint64(b[26:])),
@@ -92,7 +92,7 @@ func (c *Collector) apply(b []byte, include func(subject uint64) bool) {
 			b = b[outcomeSize:]
 		case b[0] == weightRecord && len(b) >= weightRecordSize:
 			if use && index < len(s.arms) {
-				s.applyWeightRecord(outcomes.Exposure{Person: user, Arm: index, At: at}, int(binary.BigEndian.Uint32(b[exposureSize:])))
+				s.applyWeightRecord(outcomes.Exposure{User: user, Arm: index, At: at}, int(binary.BigEndian.Uint32(b[exposureSize:])))
 			}
 			b = b[weightRecordSize:]
 		case b[0] == attributeRecord:
@@ -100,7 +100,7 @@ func (c *Collector) apply(b []byte, include func(subject uint64) bool) {
 			if !ok {
 				c.cfg.Logger.Error("an event record is truncated; its attributes are not counted by this server")
 			} else if use && index < len(s.arms) {
-				s.applyAttributes(outcomes.Exposure{Person: user, Arm: index, At: at}, attributes)
+				s.applyAttributes(outcomes.Exposure{User: user, Arm: index, At: at}, attributes)
 			}
 			b = rest
 		default:
@@ -138,7 +138,7 @@ func (c *Collector) countBatch(b *batch) results {
 	c.mu.Lock()
 	now := c.cfg.Now()
 	for _, e := range b.wrongArms {
-		if e.subject.account.MarkWrongArm(e.Person) == outcomes.Kept {
+		if e.subject.account.MarkWrongArm(e.User) == outcomes.Kept {
 			last := kept.last()
 			*last = appendExposure(*last, e.subject.id, e.Exposure)
 		}

@@ -133,7 +133,7 @@ func TestCollector_RestartsAndLeaderLossCountUsersOnce(t *testing.T) {
 		time.Sleep(4 * time.Minute)
 		_, x := experimentOf(t, c.WaitLeader().State())
 		arms := x.Metrics[0].Arms
-		users, bought := arms[0].People+arms[1].People, arms[0].Events+arms[1].Events
+		users, bought := arms[0].Users+arms[1].Users, arms[0].Events+arms[1].Events
 		require.Equal(t, int64(sent), users, "each user counts once")
 		// Events from the last seconds before the leader's failure may be lost.
 		require.LessOrEqual(t, bought, int64(sent))

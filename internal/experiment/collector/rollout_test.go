@@ -65,7 +65,7 @@ func TestRecord_CandidateErrorsDoNotCountForStable(t *testing.T) {
 		s.sendEvents(c.bannerExposureOfUser(id, i, []string{"off", "on"}[i%2]))
 	}
 	for range 2 {
-		c.mustApply(fsm.TransitionRollout{Scope: dev, ID: id, Move: model.RolloutActionPromote, Reason: "test"})
+		c.mustApply(fsm.TransitionRollout{Scope: dev, ID: id, Action: model.RolloutActionPromote, Reason: "test"})
 	}
 	for i := range 20 { // all users now get the candidate, and an error
 		s.sendEvents(collector.Events{Outcomes: []collector.Outcome{{Event: "error", Units: userUnits(i)}}})
@@ -74,7 +74,7 @@ func TestRecord_CandidateErrorsDoNotCountForStable(t *testing.T) {
 	s.Record(t.Context())
 	r := c.rollout(id)
 	require.Equal(t, model.Percent(90_000), r.Weight)
-	require.Equal(t, []int64{5, 4}, r.Rounds[0].People, "those whose window was over")
+	require.Equal(t, []int64{5, 4}, r.Rounds[0].Users, "those whose window was over")
 	require.Zero(t, r.Compared[0].Arms[0].Events)
 }
 

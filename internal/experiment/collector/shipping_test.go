@@ -40,7 +40,7 @@ func (r shippingRun) results() experiment.Results {
 }
 
 func (r shippingRun) transitionExperiment(m model.ExperimentAction) {
-	r.cluster.mustApply(fsm.TransitionExperiment{Scope: dev, Key: "analysed", Move: m})
+	r.cluster.mustApply(fsm.TransitionExperiment{Scope: dev, Key: "analysed", Action: m})
 }
 
 func requireBlockers(t *testing.T, r experiment.Results, want ...string) {
@@ -49,7 +49,7 @@ func requireBlockers(t *testing.T, r experiment.Results, want ...string) {
 	for _, b := range r.Blockers {
 		codes = append(codes, b.Code)
 	}
-	require.Equal(t, want, codes, r.Words)
+	require.Equal(t, want, codes, r.Summary)
 	require.Equal(t, len(want) == 0, r.SafeToShip)
 }
 
@@ -60,7 +60,7 @@ func TestMinDuration_WithholdsPositiveVerdicts(t *testing.T) {
 		r := startPurchasesExperiment(t, model.ExperimentPlan{MinDuration: oneHour})
 		early := r.recordUsersAndBuyersPerArm(500, 50, 150)
 		require.Regexp(t, `^not decided yet; the results do not cover the minimum duration of 1h0m0s \(about 5\d minutes left\)$`,
-			early.Words)
+			early.Summary)
 		requireBlockers(t, early, "min_duration")
 		require.Equal(t, experiment.Undecided, experiment.History(r.currentExperiment(), 0)[0].Arms[1].Difference.Verdict)
 		r.recordUsersAndBuyersPerArm(500, 150, 50)
@@ -90,7 +90,7 @@ func TestMinDuration_WithholdsPositiveVerdicts(t *testing.T) {
 		r.recordUsersAndBuyersPerArm(500, 50, 150)
 		r.transitionExperiment(model.ExperimentKeep)
 		r.cluster.now = r.cluster.now.Add(2 * time.Hour)
-		require.Equal(t, "ended without a verdict; the results do not cover the minimum duration of 1h0m0s", r.results().Words)
+		require.Equal(t, "ended without a verdict; the results do not cover the minimum duration of 1h0m0s", r.results().Summary)
 	})
 	t.Run("harm is reported at once", func(t *testing.T) {
 		require.Equal(t, experiment.Worse,
@@ -100,7 +100,7 @@ func TestMinDuration_WithholdsPositiveVerdicts(t *testing.T) {
 		r := startPurchasesExperiment(t, model.ExperimentPlan{MinDuration: oneHour, PlannedUsers: 200, PlannedEnd: true})
 		require.Zero(t, r.recordUsersAndBuyersPerArm(500, 50, 150).PlannedEndAt)
 		r.cluster.now = r.cluster.now.Add(time.Hour)
-		require.Regexp(t, `^on is better: .*, at the planned end$`, r.recordUsersAndBuyersPerArm(50, 5, 15).Words)
+		require.Regexp(t, `^on is better: .*, at the planned end$`, r.recordUsersAndBuyersPerArm(50, 5, 15).Summary)
 	})
 }
 
@@ -112,12 +112,12 @@ func TestResults_FadedVerdicts(t *testing.T) {
 		faded := r.recordUsersAndBuyersPerArm(2000, 280, 200)
 		require.Equal(t, experiment.Better, faded.Verdict)
 		requireBlockers(t, faded, "faded")
-		require.Regexp(t, `latest: \+4.9 % \(-.*; not safe to ship: the effect on purchases has faded$`, faded.Words)
+		require.Regexp(t, `latest: \+4.9 % \(-.*; not safe to ship: the effect on purchases has faded$`, faded.Summary)
 	})
 	t.Run("worse", func(t *testing.T) {
 		r := startPurchasesExperiment(t, model.ExperimentPlan{})
 		r.recordUsersAndBuyersPerArm(300, 100, 30)
-		require.Regexp(t, `^on is worse: .*; the effect has faded$`, r.recordUsersAndBuyersPerArm(2000, 200, 260).Words)
+		require.Regexp(t, `^on is worse: .*; the effect has faded$`, r.recordUsersAndBuyersPerArm(2000, 200, 260).Summary)
 	})
 	t.Run("margin", func(t *testing.T) {
 		r := startPurchasesExperiment(t, model.ExperimentPlan{}, model.OutcomeMetric{
@@ -126,7 +126,7 @@ func TestResults_FadedVerdicts(t *testing.T) {
 		r.recordUsersAndEventsPerArm("checkout", analysedLabel, "error", [2]int{500, 500}, [2]int{60, 5})
 		requireBlockers(t, r.recordUsersAndBuyersPerArm(500, 20, 100))
 		r.recordUsersAndEventsPerArm("checkout", analysedLabel, "error", [2]int{500, 500}, [2]int{5, 75})
-		require.Contains(t, r.results().Words, "guardrail errors was within its margin earlier, but its estimate is now beyond it")
+		require.Contains(t, r.results().Summary, "guardrail errors was within its margin earlier, but its estimate is now beyond it")
 		requireBlockers(t, r.results(), "faded")
 	})
 }
@@ -138,13 +138,13 @@ func TestResults_PlannedEndFollowsAnEarlierVerdict(t *testing.T) {
 		return r
 	}
 	confirmed := begin().recordUsersAndBuyersPerArm(700, 70, 140)
-	require.Regexp(t, `; better at the planned end: purchases \+115.0 % \(`, confirmed.Words)
+	require.Regexp(t, `; better at the planned end: purchases \+115.0 % \(`, confirmed.Summary)
 	requireBlockers(t, confirmed)
 
 	r := begin()
 	r.recordUsersAndBuyersPerArm(700, 100, 60)
 	require.Regexp(t, `; no significant difference at the planned end: purchases \+3.8 % .*; not safe to ship`,
-		r.recordUsersAndBuyersPerArm(100, 10, 10).Words)
+		r.recordUsersAndBuyersPerArm(100, 10, 10).Summary)
 }
 
 func TestResults_GuardrailsBlockShipping(t *testing.T) {
@@ -157,7 +157,7 @@ func TestResults_GuardrailsBlockShipping(t *testing.T) {
 		slow.Window = 168 * oneHour
 		got := startPurchasesExperiment(t, model.ExperimentPlan{}, slow).recordUsersAndBuyersPerArm(500, 50, 150)
 		require.Equal(t, experiment.Better, got.Verdict)
-		require.Contains(t, got.Words, "; not safe to ship: guardrail refunds has no result")
+		require.Contains(t, got.Summary, "; not safe to ship: guardrail refunds has no result")
 		requireBlockers(t, got, "no_result")
 	})
 	t.Run("its event never arrived", func(t *testing.T) {
@@ -204,7 +204,7 @@ func TestResults_NothingPositiveLatchesUntilTheEvidenceIsReady(t *testing.T) {
 	}
 	for _, got := range []experiment.Results{refund(500, 100, 0), refund(10, 2, 1)} {
 		require.Equal(t, experiment.Undecided, got.Verdict)
-		require.Contains(t, got.Words, "not decided yet; on is not safe to ship: refunds: most outcomes")
+		require.Contains(t, got.Summary, "not decided yet; on is not safe to ship: refunds: most outcomes")
 		requireBlockers(t, got, "unusable_outcomes")
 	}
 	got := refund(500, 100, 200) // with the corrected ID
@@ -224,8 +224,8 @@ func TestResults_SampleRatioOfExposuresDoesNotWaitForTheWindow(t *testing.T) {
 	r.cluster.now = r.cluster.now.Add(10 * time.Second)
 	r.Record(t.Context())
 	got := r.results()
-	require.Equal(t, "do not trust this: users are split 67:33 instead of 50:50", got.Words)
-	require.Equal(t, []int64{0, 0}, got.Split.People)
+	require.Equal(t, "do not trust this: users are split 67:33 instead of 50:50", got.Summary)
+	require.Equal(t, []int64{0, 0}, got.Split.Users)
 	requireBlockers(t, got, "sample_ratio")
 }
 

@@ -122,13 +122,13 @@ func (c *Collector) currentSubjects() *subjects {
 	var reweighted []*subject
 	for s := range subjectsOf(state) {
 		known := old.byID[s.id]
-		if s.attachWeight(known, c.cfg.Room) && known != nil {
+		if s.attachWeight(known, c.cfg.Capacity) && known != nil {
 			reweighted = append(reweighted, s)
 		}
 		if known != nil {
 			s.account, s.intake = known.account, known.intake
 		} else {
-			s.account, s.intake = newAccount(s, c.cfg.Room), newIntake(len(s.metrics))
+			s.account, s.intake = newAccount(s, c.cfg.Capacity), newIntake(len(s.metrics))
 			s.account.Sample(s.storedHalvings())
 		}
 		s.openFor = exposuresOpenFor(s.metrics)
@@ -219,7 +219,7 @@ func newRolloutSubject(scope model.Scope, r *model.Rollout) *subject {
 }
 
 func newAccount(s *subject, capacity int) *outcomes.Account {
-	cfg := outcomes.Config{Start: s.startedAt(), Arms: len(s.arms), Room: capacity, Tolerance: tolerance, TrackArms: true}
+	cfg := outcomes.Config{Start: s.startedAt(), Arms: len(s.arms), Capacity: capacity, Tolerance: tolerance, TrackArms: true}
 	for _, m := range s.metrics {
 		cfg.Metrics = append(cfg.Metrics, outcomes.Metric{
 			Window: time.Duration(m.Metric.Window) * time.Millisecond,

@@ -60,12 +60,12 @@ func TestRecord_BurstDecidesAnExperiment(t *testing.T) {
 		s := c.startLeader()
 		s.recordUsersAndEventsPerArm("checkout", experimentLabel, "purchase", [2]int{10_000, 10_000}, [2]int{1000, 1500})
 		require.Equal(t, decided+
-			`; not safe to ship: guardrail slow: this environment has never accepted the event "answer"; check its name`, c.experimentResults().Words)
+			`; not safe to ship: guardrail slow: this environment has never accepted the event "answer"; check its name`, c.experimentResults().Summary)
 		require.Len(t, c.experiment().Metrics[0].Decisions, 1)
 
 		s.recordUsersAndEventsPerArm("checkout", experimentLabel, "purchase", [2]int{1000, 1000}, [2]int{600, 100})
-		require.Regexp(t, `; latest: 0 % \(-\d`, c.experimentResults().Words)
-		require.Contains(t, c.experimentResults().Words, decided)
+		require.Regexp(t, `; latest: 0 % \(-\d`, c.experimentResults().Summary)
+		require.Contains(t, c.experimentResults().Summary, decided)
 	})
 }
 
@@ -76,7 +76,7 @@ func TestRecord_PlannedUsersTuneTheTest(t *testing.T) {
 		plan.Key, plan.PlannedUsers, plan.Guardrails = "small", planned, nil
 		c.transitionExperiment(model.ExperimentKeep)
 		c.mustApply(fsm.PutExperiment{Scope: dev, Plan: &plan})
-		c.mustApply(fsm.TransitionExperiment{Scope: dev, Key: "small", Move: model.ExperimentStart})
+		c.mustApply(fsm.TransitionExperiment{Scope: dev, Key: "small", Action: model.ExperimentStart})
 		c.startLeader().recordUsersAndEventsPerArm("checkout", "experiment/small", "purchase", [2]int{200, 200}, [2]int{40, 72})
 		env, _ := c.store.State().Environment(dev.Tenant, dev.Environment)
 		x, _ := env.Experiment("small")
@@ -91,7 +91,7 @@ func TestRecord_BurstShowsTheHarmOfARollout(t *testing.T) {
 		c.startLeader().recordUsersAndEventsPerArm("banner", c.rollout(id).Label(), "error", [2]int{2700, 300}, [2]int{43, 87})
 		w := experiment.RolloutResultOf(c.rollout(id), "errors")
 		require.Equal(t, experiment.Worse, w.Verdict)
-		require.Regexp(t, `^errors: 1720.9 % more, [\d.]+ to [\d.]+ at 98 % confidence(; 130 outcomes matched, 0 unmatched)?$`, w.Words)
+		require.Regexp(t, `^errors: 1720.9 % more, [\d.]+ to [\d.]+ at 98 % confidence(; 130 outcomes matched, 0 unmatched)?$`, w.Summary)
 	})
 }
 
@@ -104,20 +104,20 @@ func TestRecord_RolloutCombinesItsWeights(t *testing.T) {
 		s.recordUsersAndEventsPerArm("banner", c.rollout(id).Label(), "error", [2]int{4000, 1000}, [2]int{200, 72})
 		require.Equal(t, experiment.Harmless, experiment.RolloutResultOf(c.rollout(id), "errors").Verdict)
 		for range 2 {
-			c.mustApply(fsm.TransitionRollout{Scope: dev, ID: id, Move: model.RolloutActionPromote, Reason: "test"})
+			c.mustApply(fsm.TransitionRollout{Scope: dev, ID: id, Action: model.RolloutActionPromote, Reason: "test"})
 		}
 		require.Equal(t, model.Percent(50_000), c.rollout(id).Weight)
 		s.recordUsersAndEventsPerArm("banner", c.rollout(id).Label(), "error", [2]int{1000, 1000}, [2]int{100, 144})
 		w := experiment.RolloutResultOf(c.rollout(id), "errors")
 		if version == 3 {
 			require.Equal(t, experiment.Harmless, w.Verdict)
-			require.Contains(t, w.Words, "at 99 % confidence", "each of two weights has half of the error rate")
+			require.Contains(t, w.Summary, "at 99 % confidence", "each of two weights has half of the error rate")
 			return
 		}
 		require.Equal(t, experiment.Worse, w.Verdict)
-		require.Contains(t, w.Words, "errors: 44.0 % more")
+		require.Contains(t, w.Summary, "errors: 44.0 % more")
 		s.recordUsersAndEventsPerArm("banner", c.rollout(id).Label(), "error", [2]int{1000, 1000}, [2]int{200, 100})
-		interval, _, _ := strings.Cut(w.Words, ";")
-		require.Contains(t, experiment.RolloutResultOf(c.rollout(id), "errors").Words, interval, "the verdict latches with its interval")
+		interval, _, _ := strings.Cut(w.Summary, ";")
+		require.Contains(t, experiment.RolloutResultOf(c.rollout(id), "errors").Summary, interval, "the verdict latches with its interval")
 	})
 }

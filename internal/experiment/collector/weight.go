@@ -58,7 +58,7 @@ func (e *exposure) exposeAtWeight(kept *recordChunks) outcomes.Effect {
 	effect := w.Expose(e.Exposure)
 	if effect == outcomes.Kept {
 		last := kept.last()
-		*last = binary.BigEndian.AppendUint32(appendRecord(*last, weightRecord, s.id, e.Person, e.At, e.Arm), uint32(w.round))
+		*last = binary.BigEndian.AppendUint32(appendRecord(*last, weightRecord, s.id, e.User, e.At, e.Arm), uint32(w.round))
 	}
 	return effect
 }

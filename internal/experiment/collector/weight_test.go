@@ -20,7 +20,7 @@ const increasingWeightSteps = `[{setWeight: 20}, {hold: 1h}, {setWeight: 50}, {h
 
 func (c *cluster) raiseWeight(id string) {
 	for weight := c.rollout(id).Weight; c.rollout(id).Weight == weight; {
-		c.mustApply(fsm.TransitionRollout{Scope: dev, ID: id, Move: model.RolloutActionPromote, Reason: "test"})
+		c.mustApply(fsm.TransitionRollout{Scope: dev, ID: id, Action: model.RolloutActionPromote, Reason: "test"})
 	}
 }
 
@@ -41,7 +41,7 @@ func (c *cluster) returningUserEvents(fails bool) (events collector.Events) {
 
 func (c *cluster) usersAtWeight(id string) int64 {
 	arms := c.rollout(id).AtWeight.Metrics[0].Arms
-	return arms[0].People + arms[1].People
+	return arms[0].Users + arms[1].Users
 }
 
 // rolloutAtSecondWeight starts a rollout, counts the regular users at its first weight, and raises the weight a minute before it returns.
@@ -85,13 +85,13 @@ func TestRecord_CountsReturningUsersAtEachWeight(t *testing.T) {
 			s.Record(t.Context())
 			s.Record(t.Context())
 			r, failed := c.rollout(id), int64(len(events.Outcomes))
-			require.Equal(t, []model.OutcomeCount{{People: 400 - failed}, {People: failed, Events: failed}}, r.AtWeight.Metrics[0].Arms)
-			require.Equal(t, []int64{0, 0}, r.Rounds[1].People, "the test of all weights counts each user once")
+			require.Equal(t, []model.OutcomeCount{{Users: 400 - failed}, {Users: failed, Events: failed}}, r.AtWeight.Metrics[0].Arms)
+			require.Equal(t, []int64{0, 0}, r.Rounds[1].Users, "the test of all weights counts each user once")
 
 			c.raiseWeight(id) // before the harm is measured
 			w := experiment.RolloutResultOf(c.rollout(id), "errors")
 			require.Equal(t, experiment.Worse, w.Verdict)
-			require.Contains(t, w.Words, "at 99.5 % confidence, at a weight of 50%")
+			require.Contains(t, w.Summary, "at 99.5 % confidence, at a weight of 50%")
 		})
 	}
 }
@@ -117,8 +117,8 @@ func TestRecord_LabelSelectsAttemptAndWeight(t *testing.T) {
 	for i := range previousAttempt.Outcomes {
 		previousAttempt.Outcomes[i].At = c.now.Add(-time.Second)
 	}
-	c.mustApply(fsm.TransitionRollout{Scope: dev, ID: id, Move: model.RolloutActionAbort, Reason: "test"})
-	c.mustApply(fsm.TransitionRollout{Scope: dev, ID: id, Move: model.RolloutActionRetry})
+	c.mustApply(fsm.TransitionRollout{Scope: dev, ID: id, Action: model.RolloutActionAbort, Reason: "test"})
+	c.mustApply(fsm.TransitionRollout{Scope: dev, ID: id, Action: model.RolloutActionRetry})
 	require.Equal(t, "experiment/rollout/"+id+"/2/1", c.rollout(id).Label())
 	require.Equal(t, map[collector.Result]int{collector.NotCompared: 800}, send(previousAttempt))
 
@@ -179,5 +179,5 @@ func TestRecord_RolloutOfVersion4KeepsItsTest(t *testing.T) {
 	w := experiment.RolloutResultOf(c.rollout(id), "errors")
 	require.Nil(t, c.rollout(id).AtWeight)
 	require.Equal(t, experiment.Worse, w.Verdict)
-	require.Contains(t, w.Words, "at 98 % confidence")
+	require.Contains(t, w.Summary, "at 98 % confidence")
 }

@@ -24,7 +24,7 @@ func (e *exposure) returnsTooEarly() bool {
 		!e.At.Before(w.settledAt.Add(exposureMemory)) {
 		return false
 	}
-	first, ok := s.account.FirstExposure(e.Person)
+	first, ok := s.account.FirstExposure(e.User)
 	return ok && first.At.Before(w.settledAt.Truncate(time.Second))
 }
 

@@ -8,7 +8,7 @@ import (
 // Late is the delay between the end of a user's window and the counting of that user, with the default grace period.
 const Late = 2 * time.Minute
 
-// DefaultCapacity is the default of Config.Room.
+// DefaultCapacity is the default of Config.Capacity.
 const DefaultCapacity = 5_000_000
 
 // tick is the resolution of stored times. A uint32 of ticks covers 13 years.
@@ -33,9 +33,9 @@ type Config struct {
 	Start   time.Time // no event is older
 	Arms    int       // at most 250
 	Metrics []Metric
-	// Room is the account's capacity in users plus outcomes; 0 means DefaultCapacity. Above it, users are sampled by hash, which affects
+	// Capacity is the account's capacity in users plus outcomes; 0 means DefaultCapacity. Above it, users are sampled by hash, which affects
 	// all arms equally.
-	Room int
+	Capacity int
 	// Tolerance is how long before the first exposure an outcome may be dated and still count. Timestamps come from different clocks, and
 	// some have only whole seconds.
 	Tolerance time.Duration
@@ -47,14 +47,14 @@ type Config struct {
 
 // Exposure records that a user was served an arm.
 type Exposure struct {
-	Person uint64 // hash of the user's ID
-	Arm    int
-	At     time.Time
+	User uint64 // hash of the user's ID
+	Arm  int
+	At   time.Time
 }
 
 // Outcome records an event of a user, such as a purchase or an error.
 type Outcome struct {
-	Person uint64
+	User   uint64
 	Metric int // its index in Config.Metrics
 	At     time.Time
 	Value  int64  // in millionths; used only with Metric.Sums
@@ -128,10 +128,10 @@ const never = math.MaxUint32
 
 // New returns an empty account.
 func New(cfg Config) *Account {
-	if cfg.Room == 0 {
-		cfg.Room = DefaultCapacity
+	if cfg.Capacity == 0 {
+		cfg.Capacity = DefaultCapacity
 	}
-	cfg.Room = min(cfg.Room, maxOutcomes-1)
+	cfg.Capacity = min(cfg.Capacity, maxOutcomes-1)
 	// Index 0 of outcomes is reserved to mean "none".
 	return &Account{
 		cfg:      cfg,
@@ -174,13 +174,13 @@ func (a *Account) window(metric uint8) uint32 {
 func (a *Account) Expose(e Exposure) Effect {
 	at, arm := a.ticks(e.At), uint8(e.Arm)
 	a.earliest = min(a.earliest, at)
-	if e.Person > a.limit {
+	if e.User > a.limit {
 		return LeftOut
 	}
-	p, known := a.users[e.Person]
+	p, known := a.users[e.User]
 	if known && p.first != never {
 		if a.cfg.TrackArms && arm != p.arm() {
-			a.markSeveralArms(e.Person)
+			a.markSeveralArms(e.User)
 		}
 		// Simultaneous exposures are ordered by arm, so that the result is deterministic.
 		if at > p.first || at == p.first && arm >= p.arm() {
@@ -190,52 +190,52 @@ func (a *Account) Expose(e Exposure) Effect {
 			return Repeated
 		}
 		a.perArm[p.arm()]--
-	} else if _, marked := a.severalArms[e.Person]; marked {
+	} else if _, marked := a.severalArms[e.User]; marked {
 		a.exposedToSeveral++
 	}
 	a.perArm[arm]++
 	// The user also remains listed in the slot of a later exposure that arrived first. Blocks skips that entry.
 	if s := at / slotTicks; !known || p.first == never || p.first/slotTicks != s {
-		a.exposed[s] = append(a.exposed[s], e.Person)
+		a.exposed[s] = append(a.exposed[s], e.User)
 	}
-	a.dropIndex(e.Person)
-	a.users[e.Person] = newUserState(at, arm, a.pruneOutcomes(at, p.outcomes()))
+	a.dropIndex(e.User)
+	a.users[e.User] = newUserState(at, arm, a.pruneOutcomes(at, p.outcomes()))
 	a.shrink()
 	return Kept
 }
 
 // RecordOutcome records an outcome. It may arrive before the user's exposure.
 func (a *Account) RecordOutcome(o Outcome) Effect {
-	if o.Person > a.limit {
+	if o.User > a.limit {
 		return LeftOut
 	}
 	added := outcome{value: o.Value, at: a.outcomeTicks(o.At), event: o.Event, metric: uint8(o.Metric)}
 	if !a.cfg.Metrics[o.Metric].Sums {
 		added.value = 0 // only the occurrence matters
 	}
-	p, known := a.users[o.Person]
+	p, known := a.users[o.User]
 	if !known {
 		p.first = never
 	}
 	if p.first != never && added.at >= p.first && added.at-p.first > a.window(added.metric) {
 		return Outside
 	}
-	i := a.findOutcome(o.Person, p, a.duplicateKey(p, &added))
+	i := a.findOutcome(o.User, p, a.duplicateKey(p, &added))
 	switch {
 	case i == 0:
 		added.next = p.outcomes()
 		i = a.allocOutcome(added)
-		a.users[o.Person] = newUserState(p.first, p.arm(), i)
+		a.users[o.User] = newUserState(p.first, p.arm(), i)
 	case added.at >= a.outcomes[i].at:
 		return Repeated
 	default: // the earlier time counts, regardless of the order of arrival
 		added.next = a.outcomes[i].next
 		a.outcomes[i] = added
 	}
-	a.indexOutcome(o.Person, p, i)
+	a.indexOutcome(o.User, p, i)
 	if added.at < p.first {
 		s := added.at / slotTicks
-		a.early[s] = append(a.early[s], o.Person)
+		a.early[s] = append(a.early[s], o.User)
 	}
 	a.shrink()
 	return Kept

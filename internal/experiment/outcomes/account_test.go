@@ -27,7 +27,7 @@ func atSecond(seconds float64) time.Time {
 
 func twoArmAccountWithCapacity(capacity int) *outcomes.Account {
 	return outcomes.New(outcomes.Config{
-		Start: startTime, Arms: 2, Metrics: []outcomes.Metric{purchaseMetric, revenueMetric}, Room: capacity,
+		Start: startTime, Arms: 2, Metrics: []outcomes.Metric{purchaseMetric, revenueMetric}, Capacity: capacity,
 	})
 }
 
@@ -37,7 +37,7 @@ func armTotalsOfMetricIndex(a *outcomes.Account, metric int) []outcomes.Count {
 	sum := make([]outcomes.Count, 2)
 	for _, b := range blocks {
 		for i, c := range b.Arms {
-			sum[i].People += c.People
+			sum[i].Users += c.Users
 			sum[i].Events += c.Events
 			sum[i].Sum += c.Sum
 			sum[i].Squares += c.Squares
@@ -49,10 +49,10 @@ func armTotalsOfMetricIndex(a *outcomes.Account, metric int) []outcomes.Count {
 func TestAccount_AttributionRules(t *testing.T) {
 	const million = 1_000_000
 	expose := func(user uint64, arm int, seconds float64) outcomes.Exposure {
-		return outcomes.Exposure{Person: user, Arm: arm, At: atSecond(seconds)}
+		return outcomes.Exposure{User: user, Arm: arm, At: atSecond(seconds)}
 	}
 	happen := func(user uint64, metric int, seconds float64, value int64, event uint32) outcomes.Outcome {
-		return outcomes.Outcome{Person: user, Metric: metric, At: atSecond(seconds), Value: value, Event: event}
+		return outcomes.Outcome{User: user, Metric: metric, At: atSecond(seconds), Value: value, Event: event}
 	}
 	for name, c := range map[string]struct {
 		events []any
@@ -62,49 +62,49 @@ func TestAccount_AttributionRules(t *testing.T) {
 		"an outcome within the window": {
 			[]any{expose(1, 1, 0), happen(1, 0, 300, 0, 1)},
 			0,
-			[]outcomes.Count{{}, {People: 1, Events: 1}},
+			[]outcomes.Count{{}, {Users: 1, Events: 1}},
 		},
-		"an outcome after the window":    {[]any{expose(1, 1, 0), happen(1, 0, 300.1, 0, 1)}, 0, []outcomes.Count{{}, {People: 1}}},
-		"one tick after the window":      {[]any{expose(1, 1, 225.7), happen(1, 0, 525.8, 0, 1)}, 0, []outcomes.Count{{}, {People: 1}}},
-		"an outcome before the exposure": {[]any{happen(1, 0, 10, 0, 1), expose(1, 0, 11)}, 0, []outcomes.Count{{People: 1}, {}}},
+		"an outcome after the window":    {[]any{expose(1, 1, 0), happen(1, 0, 300.1, 0, 1)}, 0, []outcomes.Count{{}, {Users: 1}}},
+		"one tick after the window":      {[]any{expose(1, 1, 225.7), happen(1, 0, 525.8, 0, 1)}, 0, []outcomes.Count{{}, {Users: 1}}},
+		"an outcome before the exposure": {[]any{happen(1, 0, 10, 0, 1), expose(1, 0, 11)}, 0, []outcomes.Count{{Users: 1}, {}}},
 		"an outcome without an exposure": {[]any{happen(1, 0, 10, 0, 1)}, 0, []outcomes.Count{{}, {}}},
 		"an outcome that arrives first": {
 			[]any{happen(1, 0, 12, 0, 1), expose(1, 0, 11)},
 			0,
-			[]outcomes.Count{{People: 1, Events: 1}, {}},
+			[]outcomes.Count{{Users: 1, Events: 1}, {}},
 		},
 		"two outcomes are one person": {
 			[]any{expose(1, 0, 0), happen(1, 0, 1, 0, 1), happen(1, 0, 2, 0, 2)},
 			0,
-			[]outcomes.Count{{People: 1, Events: 1}, {}},
+			[]outcomes.Count{{Users: 1, Events: 1}, {}},
 		},
 		"the first arm stays": {
 			[]any{expose(1, 0, 1), expose(1, 1, 2), happen(1, 0, 3, 0, 1)},
 			0,
-			[]outcomes.Count{{People: 1, Events: 1}, {}},
+			[]outcomes.Count{{Users: 1, Events: 1}, {}},
 		},
-		"the first arm, heard of later": {[]any{expose(1, 1, 2), expose(1, 0, 1)}, 0, []outcomes.Count{{People: 1}, {}}},
-		"two arms in the same moment":   {[]any{expose(1, 1, 1), expose(1, 0, 1)}, 0, []outcomes.Count{{People: 1}, {}}},
-		"the same, the other way round": {[]any{expose(1, 0, 1), expose(1, 1, 1)}, 0, []outcomes.Count{{People: 1}, {}}},
+		"the first arm, heard of later": {[]any{expose(1, 1, 2), expose(1, 0, 1)}, 0, []outcomes.Count{{Users: 1}, {}}},
+		"two arms in the same moment":   {[]any{expose(1, 1, 1), expose(1, 0, 1)}, 0, []outcomes.Count{{Users: 1}, {}}},
+		"the same, the other way round": {[]any{expose(1, 0, 1), expose(1, 1, 1)}, 0, []outcomes.Count{{Users: 1}, {}}},
 		"an event with a corrected time": {
 			[]any{expose(1, 0, 2), happen(1, 1, 3, million, 1), happen(1, 1, 1, million, 1)},
 			1,
-			[]outcomes.Count{{People: 1}, {}},
+			[]outcomes.Count{{Users: 1}, {}},
 		},
 		"values of a person are added up": {
 			[]any{expose(1, 0, 0), happen(1, 1, 1, 2*million, 1), happen(1, 1, 1, 3*million, 2)},
 			1,
-			[]outcomes.Count{{People: 1, Events: 1, Sum: 5, Squares: 25}, {}},
+			[]outcomes.Count{{Users: 1, Events: 1, Sum: 5, Squares: 25}, {}},
 		},
 		"an event that is sent again": {
 			[]any{expose(1, 0, 0), happen(1, 1, 1, 2*million, 1), happen(1, 1, 1, 2*million, 1)},
 			1,
-			[]outcomes.Count{{People: 1, Events: 1, Sum: 2, Squares: 4}, {}},
+			[]outcomes.Count{{Users: 1, Events: 1, Sum: 2, Squares: 4}, {}},
 		},
 		"large values keep all their digits": {
 			[]any{expose(1, 0, 0), happen(1, 1, 1, 1_000_000_000*million, 1)},
 			1,
-			[]outcomes.Count{{People: 1, Events: 1, Sum: 1e9, Squares: 1e18}, {}},
+			[]outcomes.Count{{Users: 1, Events: 1, Sum: 1e9, Squares: 1e18}, {}},
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -129,13 +129,13 @@ func addEvent(a *outcomes.Account, event any) outcomes.Effect {
 func randomEvents(random *rand.Rand, users, n int) []any {
 	events := make([]any, n)
 	for i := range events {
-		user := outcomes.Outcome{Person: uint64(random.IntN(users)+1) * 0x9E3779B97F4A7C15}.Person
+		user := outcomes.Outcome{User: uint64(random.IntN(users)+1) * 0x9E3779B97F4A7C15}.User
 		when := atSecond(float64(random.IntN(18000)) / 10)
 		if random.IntN(3) == 0 {
-			events[i] = outcomes.Exposure{Person: user, Arm: random.IntN(2), At: when}
+			events[i] = outcomes.Exposure{User: user, Arm: random.IntN(2), At: when}
 		} else {
 			events[i] = outcomes.Outcome{
-				Person: user, Metric: random.IntN(2), At: when, Value: random.Int64N(2e12) - 1e12, Event: uint32(i),
+				User: user, Metric: random.IntN(2), At: when, Value: random.Int64N(2e12) - 1e12, Event: uint32(i),
 			}
 		}
 	}
@@ -147,9 +147,9 @@ func referenceCounts(events []any, metric int, counted func(user uint64) bool) [
 	first := map[uint64]outcomes.Exposure{}
 	for _, event := range events {
 		if e, ok := event.(outcomes.Exposure); ok {
-			old, known := first[e.Person]
+			old, known := first[e.User]
 			if !known || e.At.Before(old.At) || e.At.Equal(old.At) && e.Arm < old.Arm {
-				first[e.Person] = e
+				first[e.User] = e
 			}
 		}
 	}
@@ -157,11 +157,11 @@ func referenceCounts(events []any, metric int, counted func(user uint64) bool) [
 	rule := []outcomes.Metric{purchaseMetric, revenueMetric}[metric]
 	for _, event := range events {
 		o, ok := event.(outcomes.Outcome)
-		e, exposed := first[o.Person]
+		e, exposed := first[o.User]
 		if ok && exposed && o.Metric == metric && !o.At.Before(e.At) && o.At.Sub(e.At) <= rule.Window {
-			occurred[o.Person] = true
+			occurred[o.User] = true
 			if rule.Sums {
-				values[o.Person] += o.Value
+				values[o.User] += o.Value
 			}
 		}
 	}
@@ -171,7 +171,7 @@ func referenceCounts(events []any, metric int, counted func(user uint64) bool) [
 			continue
 		}
 		c := &sum[e.Arm]
-		c.People++
+		c.Users++
 		if occurred[user] {
 			c.Events++
 		}
@@ -184,7 +184,7 @@ func referenceCounts(events []any, metric int, counted func(user uint64) bool) [
 func requireNear(t *testing.T, want, got []outcomes.Count) {
 	t.Helper()
 	for i := range want {
-		require.Equal(t, want[i].People, got[i].People)
+		require.Equal(t, want[i].Users, got[i].Users)
 		require.Equal(t, want[i].Events, got[i].Events)
 		require.InEpsilon(t, want[i].Squares+1, got[i].Squares+1, 1e-9)
 		require.InDelta(t, want[i].Sum, got[i].Sum, 1e-3)
@@ -279,21 +279,21 @@ func TestAccount_SamplesAllArmsEquallyWhenFull(t *testing.T) {
 		requireNear(t, referenceCounts(events, metric, counted), armTotalsOfMetricIndex(a, metric))
 	}
 	arms := armTotalsOfMetricIndex(a, 0)
-	require.InDelta(t, 1, float64(arms[0].People)/float64(arms[1].People), 0.25)
+	require.InDelta(t, 1, float64(arms[0].Users)/float64(arms[1].Users), 0.25)
 }
 
 func TestBlocks_WaitForEveryArmUpToLimit(t *testing.T) {
 	a := twoArmAccountWithCapacity(0)
 	for i := range 100 { // one arm only, every 10 s
-		a.Expose(outcomes.Exposure{Person: uint64(i + 1), At: atSecond(float64(i * 10))})
+		a.Expose(outcomes.Exposure{User: uint64(i + 1), At: atSecond(float64(i * 10))})
 	}
-	a.Expose(outcomes.Exposure{Person: 1000, Arm: 1, At: atSecond(655)})
+	a.Expose(outcomes.Exposure{User: 1000, Arm: 1, At: atSecond(655)})
 	blocks := a.Blocks(0, outcomes.TimeRange{From: startTime, Until: atSecond(1000)})
 	require.Len(t, blocks, 2, "the last one still waits")
 	require.Equal(t, atSecond(600), blocks[0].Until)
-	require.Equal(t, []outcomes.Count{{People: 60}, {}}, blocks[0].Arms)
+	require.Equal(t, []outcomes.Count{{Users: 60}, {}}, blocks[0].Arms)
 	require.Equal(t, atSecond(660), blocks[1].Until)
-	require.Equal(t, []outcomes.Count{{People: 6}, {People: 1}}, blocks[1].Arms)
+	require.Equal(t, []outcomes.Count{{Users: 6}, {Users: 1}}, blocks[1].Arms)
 	rest := a.Blocks(0, outcomes.TimeRange{From: blocks[1].Until, Until: atSecond(1000), Ends: true})
 	require.Len(t, rest, 1, "the weights changed, so it waits no longer")
 	require.Equal(t, atSecond(1000), rest[0].Until)
@@ -316,9 +316,9 @@ func BenchmarkAccount(b *testing.B) {
 		a := twoArmAccountWithCapacity(0)
 		for i, user := range hashes {
 			when := atSecond(float64(i) / 1000)
-			a.Expose(outcomes.Exposure{Person: user, Arm: i % 2, At: when})
+			a.Expose(outcomes.Exposure{User: user, Arm: i % 2, At: when})
 			if i%10 == 0 {
-				a.RecordOutcome(outcomes.Outcome{Person: user, At: when.Add(time.Second)})
+				a.RecordOutcome(outcomes.Outcome{User: user, At: when.Add(time.Second)})
 			}
 		}
 		b.StopTimer()

@@ -89,14 +89,14 @@ func (t *attributeTable) dropAbove(limit uint64) {
 // first exposure count, because the variant may have influenced later ones.
 func (a *Account) SetAttributes(e Exposure, attributes Attributes) bool {
 	at := a.ticks(e.At)
-	if p, known := a.users[e.Person]; !known || p.first != at {
+	if p, known := a.users[e.User]; !known || p.first != at {
 		return false
 	}
-	stored := a.attributes.of(e.Person, at)
+	stored := a.attributes.of(e.User, at)
 	if attributes = stored.merge(attributes); attributes == stored {
 		return false
 	}
-	a.attributes.put(e.Person, at, attributes)
+	a.attributes.put(e.User, at, attributes)
 	a.shrink()
 	return true
 }

@@ -11,10 +11,10 @@ import (
 var attributeStart = time.Date(2026, 1, 5, 12, 0, 0, 0, time.UTC)
 
 func TestSetAttributes_MemoryIsBoundedAndReleased(t *testing.T) {
-	a := New(Config{Start: attributeStart, Arms: 2, Metrics: []Metric{{Window: time.Minute}}, Room: 1000})
+	a := New(Config{Start: attributeStart, Arms: 2, Metrics: []Metric{{Window: time.Minute}}, Capacity: 1000})
 	random := rand.New(rand.NewPCG(1, 1))
 	for i := range 900 {
-		e := Exposure{Person: random.Uint64(), Arm: i % 2, At: attributeStart}
+		e := Exposure{User: random.Uint64(), Arm: i % 2, At: attributeStart}
 		a.Expose(e)
 		a.SetAttributes(e, Attributes{HasCovariate: true, Covariate: fixedPointScale})
 	}
@@ -32,7 +32,7 @@ func TestSetAttributes_SimultaneousExposuresInAnyOrder(t *testing.T) {
 		{Breakdown: [3]string{"a", "c"}},
 	}
 	for _, order := range [][]int{{0, 1, 2}, {2, 1, 0}, {1, 2, 0}} {
-		a, e := New(Config{Start: attributeStart, Arms: 2}), Exposure{Person: 1, At: attributeStart}
+		a, e := New(Config{Start: attributeStart, Arms: 2}), Exposure{User: 1, At: attributeStart}
 		a.Expose(e)
 		for _, i := range order {
 			a.SetAttributes(e, sent[i])
@@ -46,12 +46,12 @@ func TestSetAttributes_SimultaneousExposuresInAnyOrder(t *testing.T) {
 func TestBlocks_WaitingBlockEndsWithASlot(t *testing.T) {
 	from := attributeStart.Add(3 * time.Second)
 	a := New(Config{Start: from, Arms: 2, Metrics: []Metric{{Window: time.Minute}}})
-	a.Expose(Exposure{Person: 1, At: from})
-	a.Expose(Exposure{Person: 2, At: from.Add(maxBlockDuration + 2*time.Second)})
+	a.Expose(Exposure{User: 1, At: from})
+	a.Expose(Exposure{User: 2, At: from.Add(maxBlockDuration + 2*time.Second)})
 	var users int64
 	for _, until := range []time.Time{attributeStart.Add(maxBlockDuration + slot), attributeStart.Add(time.Hour)} {
 		for _, b := range a.Blocks(0, TimeRange{From: from, Until: until}) {
-			users, from = users+b.Arms[0].People, b.Until
+			users, from = users+b.Arms[0].Users, b.Until
 		}
 	}
 	require.EqualValues(t, 2, users)

@@ -28,7 +28,7 @@ type Block struct {
 
 // Count holds the totals of one arm.
 type Count struct {
-	People  int64
+	Users   int64
 	Events  int64   // users with an outcome
 	Sum     float64 // sum of the users' values
 	Squares float64 // sum of the squares of the users' values

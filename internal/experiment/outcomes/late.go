@@ -25,13 +25,13 @@ func (m Metric) grace() time.Duration { return cmp.Or(m.Grace, Late-maxTransit) 
 
 // Closed reports whether it is too late for any outcome of this user and metric. It is false for a user without an exposure.
 func (a *Account) Closed(o Outcome, now time.Time) bool {
-	p, known := a.users[o.Person]
+	p, known := a.users[o.User]
 	return known && p.first != never && now.Sub(a.time(p.first+1)) > a.cfg.Metrics[o.Metric].OpenFor()
 }
 
 // Holds reports whether the account holds an outcome with the same user, metric and Event, whatever its time.
 func (a *Account) Holds(o Outcome) bool {
-	return a.findOutcome(o.Person, a.users[o.Person], outcomeKey{o.Event, byEvent, uint8(o.Metric)}) != 0
+	return a.findOutcome(o.User, a.users[o.User], outcomeKey{o.Event, byEvent, uint8(o.Metric)}) != 0
 }
 
 // DropUnmatched drops the oldest outcomes that wait for an exposure until at most keep remain. Those younger than Late always stay.

@@ -18,7 +18,7 @@ const (
 
 // Match returns how an outcome relates to its user's first exposure. It does not change the account.
 func (a *Account) Match(o Outcome) Match {
-	p, known := a.users[o.Person]
+	p, known := a.users[o.User]
 	switch at := a.outcomeTicks(o.At); {
 	case !known || p.first == never:
 		return NotExposed
@@ -36,7 +36,7 @@ func (a *Account) FirstExposure(user uint64) (Exposure, bool) {
 	if !known || p.first == never {
 		return Exposure{}, false
 	}
-	return Exposure{Person: user, Arm: int(p.arm()), At: a.time(p.first)}, true
+	return Exposure{User: user, Arm: int(p.arm()), At: a.time(p.first)}, true
 }
 
 // Exposed returns the number of users by the arm of their first exposure, and the number exposed to several arms (see Config.TrackArms).

@@ -19,12 +19,12 @@ func TestAccount_ToleranceMovesOnlyTheStartOfTheWindow(t *testing.T) {
 			a := outcomes.New(outcomes.Config{
 				Start: startTime, Arms: 2, Metrics: []outcomes.Metric{purchaseMetric}, Tolerance: 3 * time.Second,
 			})
-			o := outcomes.Outcome{Person: 1, At: atSecond(60 + offset)}
+			o := outcomes.Outcome{User: 1, At: atSecond(60 + offset)}
 			if outcomeFirst {
 				a.RecordOutcome(o)
 				require.Equal(t, outcomes.NotExposed, a.Match(o))
 			}
-			a.Expose(outcomes.Exposure{Person: 1, At: atSecond(60)})
+			a.Expose(outcomes.Exposure{User: 1, At: atSecond(60)})
 			if !outcomeFirst {
 				a.RecordOutcome(o)
 			}
@@ -37,13 +37,13 @@ func TestAccount_ToleranceMovesOnlyTheStartOfTheWindow(t *testing.T) {
 func TestAccount_ExposedAgreesWithTheBlocks(t *testing.T) {
 	for _, capacity := range []int{0, 1000} {
 		a := outcomes.New(outcomes.Config{
-			Start: startTime, Arms: 2, Metrics: []outcomes.Metric{purchaseMetric, revenueMetric}, Room: capacity, TrackArms: true,
+			Start: startTime, Arms: 2, Metrics: []outcomes.Metric{purchaseMetric, revenueMetric}, Capacity: capacity, TrackArms: true,
 		})
 		arms := map[uint64]int{} // bit set
 		for _, event := range randomEvents(rand.New(rand.NewPCG(1, 4)), 2000, 9000) {
 			addEvent(a, event)
 			if e, ok := event.(outcomes.Exposure); ok {
-				arms[e.Person] |= 1 << e.Arm
+				arms[e.User] |= 1 << e.Arm
 			}
 		}
 		var inBoth int64
@@ -53,7 +53,7 @@ func TestAccount_ExposedAgreesWithTheBlocks(t *testing.T) {
 			}
 		}
 		perArm, several := a.Exposed()
-		require.Equal(t, []int64{armTotalsOfMetricIndex(a, 0)[0].People, armTotalsOfMetricIndex(a, 0)[1].People}, perArm)
+		require.Equal(t, []int64{armTotalsOfMetricIndex(a, 0)[0].Users, armTotalsOfMetricIndex(a, 0)[1].Users}, perArm)
 		require.Equal(t, inBoth, several)
 		require.Positive(t, several)
 	}

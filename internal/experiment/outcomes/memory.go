@@ -70,10 +70,10 @@ func (a *Account) Sample(halvings int) {
 	}
 }
 
-// shrink halves the sample while the account holds more than Config.Room. It follows every insertion.
+// shrink halves the sample while the account holds more than Config.Capacity. It follows every insertion.
 func (a *Account) shrink() {
 	a.peakUsers = max(a.peakUsers, len(a.users))
-	for len(a.users)+a.used+a.attributes.users+len(a.severalArms)-a.exposedToSeveral > a.cfg.Room && a.limit > 0 {
+	for len(a.users)+a.used+a.attributes.users+len(a.severalArms)-a.exposedToSeveral > a.cfg.Capacity && a.limit > 0 {
 		a.Sample(a.Halvings() + 1)
 	}
 }

@@ -132,7 +132,7 @@ func (s *sums) merge(other *sums) {
 
 func (s *sums) count() Count {
 	c := Count{
-		People:  s.users,
+		Users:   s.users,
 		Events:  s.events,
 		Sum:     fraction(&s.sum, fixedPointScale),
 		Squares: fraction(&s.squares, fixedPointScale*fixedPointScale),

@@ -45,7 +45,7 @@ func TestCompare_CovariatesAndRatiosMatchGbstats(t *testing.T) {
 		for _, width := range []float64{(r.Difference().High - want.Difference) / (want.SequentialHigh - want.Difference),
 			(final.Difference().High - want.Difference) / (want.FixedHigh - want.Difference)} {
 			require.Greater(t, width, 0.998, "%s", line)
-			if totals.Control.People == totals.Treatment.People {
+			if totals.Control.Users == totals.Treatment.Users {
 				require.Less(t, width, 1.02, "%s", line)
 			}
 		}
@@ -142,7 +142,7 @@ func TestCompare_UnusableCovariateIsNotApplied(t *testing.T) {
 		}, false},
 		"the outcome itself": {func(s *sequential.Stratum) {
 			for _, c := range []*model.OutcomeCount{&s.Control, &s.Treatment} {
-				c.Covariate = model.CovariateSums{Users: c.People, Sum: c.Sum, Squares: c.Squares, Values: c.Sum, Products: c.Squares}
+				c.Covariate = model.CovariateSums{Users: c.Users, Sum: c.Sum, Squares: c.Squares, Values: c.Sum, Products: c.Squares}
 			}
 		}, false},
 	} {

@@ -18,7 +18,7 @@ type Stratum struct{ Control, Treatment model.OutcomeCount }
 
 // smallestCell returns the smallest number of users with the event, or without it, in either variant.
 func (s *Stratum) smallestCell() int64 {
-	return min(s.Control.Events, s.Control.People-s.Control.Events, s.Treatment.Events, s.Treatment.People-s.Treatment.Events)
+	return min(s.Control.Events, s.Control.Users-s.Control.Events, s.Treatment.Events, s.Treatment.Users-s.Treatment.Events)
 }
 
 // minEventsForChiSquare is the smallest cell of a rate with which the fixed-horizon test uses the χ² distribution.
@@ -62,13 +62,13 @@ type Result struct {
 // Compare tests the totals. It reports false if a variant has too few users, or if all values of a mean are equal.
 // Only rates without a covariate may have several strata.
 func (t Test) Compare(strata ...Stratum) (Result, bool) {
-	oneVariant := func(s Stratum) bool { return s.Control.People == 0 || s.Treatment.People == 0 }
+	oneVariant := func(s Stratum) bool { return s.Control.Users == 0 || s.Treatment.Users == 0 }
 	if slices.ContainsFunc(strata, oneVariant) {
 		strata = slices.DeleteFunc(slices.Clone(strata), oneVariant)
 	}
 	var control, treatment, events int64
 	for _, s := range strata {
-		control, treatment = control+s.Control.People, treatment+s.Treatment.People
+		control, treatment = control+s.Control.Users, treatment+s.Treatment.Users
 		events += s.Control.Events + s.Treatment.Events
 	}
 	if min(control, treatment) < t.MinUsers() ||

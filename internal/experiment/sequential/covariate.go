@@ -22,7 +22,7 @@ const (
 // significantly between the variants.
 func (t Test) covariateSlope(totals Stratum, s samples) (slope float64, imbalanced bool) {
 	a, b := totals.Control, totals.Treatment
-	if min(a.People, b.People) < MinUsersForMeans || !s.pooled.varies ||
+	if min(a.Users, b.Users) < MinUsersForMeans || !s.pooled.varies ||
 		s.pooled.covariateVariance*s.pooled.users <= minResolution*(a.Covariate.Squares+b.Covariate.Squares) {
 		return 0, false
 	}
@@ -46,7 +46,7 @@ func covariateDiffers(totals Stratum, s samples) bool {
 	difference := b.covariateMean - a.covariateMean
 	variance := max(a.covariateVariance/a.users+b.covariateVariance/b.users, s.pooled.covariateVariance*(1/a.users+1/b.users))
 	present := func(c model.OutcomeCount) model.OutcomeCount {
-		return model.OutcomeCount{People: c.People, Events: c.Covariate.Users}
+		return model.OutcomeCount{Users: c.Users, Events: c.Covariate.Users}
 	}
 	presence := rates{{present(totals.Control), present(totals.Treatment)}}
 	return difference*difference >= threshold*variance || presence.ratioDeviance(1) >= threshold

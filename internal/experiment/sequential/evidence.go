@@ -67,7 +67,7 @@ func Score(before model.MetricOutcomes, block *model.OutcomeBlock, testOf func(a
 func reachesPlannedEnd(totals []model.OutcomeCount, testOf func(arm int) Test) bool {
 	var users int64
 	for _, arm := range totals {
-		users += arm.People
+		users += arm.Users
 	}
 	for arm := 1; arm < len(totals); arm++ {
 		test := testOf(arm)

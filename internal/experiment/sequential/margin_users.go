@@ -13,14 +13,14 @@ const maxMarginUsers = 100_000_000
 // gets the given weight of them, which must be between 0 and 100 %. Until the totals can be tested, both variants are taken to have their
 // common rate. The result is rounded up to two digits. It reports false if the rates are too far apart.
 func (t Test) MissingUsers(totals Stratum, weight model.Percent) (int64, bool) {
-	counted, w := totals.Control.People+totals.Treatment.People, fraction(weight)
+	counted, w := totals.Control.Users+totals.Treatment.Users, fraction(weight)
 	control := float64(totals.Control.Events+totals.Treatment.Events) / float64(max(counted, 1))
 	treatment := control
-	if min(totals.Control.People, totals.Treatment.People) >= t.MinUsers() {
+	if min(totals.Control.Users, totals.Treatment.Users) >= t.MinUsers() {
 		control, treatment = rate(&totals.Control), rate(&totals.Treatment)
 	}
 	scaled := func(fraction, rate float64) model.OutcomeCount {
-		return model.OutcomeCount{People: int64(fraction * maxMarginUsers), Events: int64(fraction * rate * maxMarginUsers)}
+		return model.OutcomeCount{Users: int64(fraction * maxMarginUsers), Events: int64(fraction * rate * maxMarginUsers)}
 	}
 	large, tested := t.Compare(Stratum{scaled(1-w, control), scaled(w, treatment)})
 	if !tested || !large.WithinMargin() {
@@ -32,7 +32,7 @@ func (t Test) MissingUsers(totals Stratum, weight model.Percent) (int64, bool) {
 		return b.logE(gPerUser*math.Exp(x)) < -math.Log(b.alpha)
 	}))
 	missing := max(1, needed-float64(counted),
-		float64(t.MinUsers()-totals.Treatment.People)/w, float64(t.MinUsers()-totals.Control.People)/(1-w))
+		float64(t.MinUsers()-totals.Treatment.Users)/w, float64(t.MinUsers()-totals.Control.Users)/(1-w))
 	unit := math.Pow(10, max(0, math.Floor(math.Log10(missing))-1))
 	return int64(math.Ceil(missing/unit) * unit), true
 }

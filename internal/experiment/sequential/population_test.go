@@ -108,7 +108,7 @@ func (d *design) addRandomUser(c *model.OutcomeCount, arm int, random *rand.Rand
 	if d.cap > 0 {
 		y = min(y, d.cap)
 	}
-	if c.People++; orders > 0 {
+	if c.Users++; orders > 0 {
 		if c.Events++; d.sigma > 0 {
 			c.Sum, c.Squares = c.Sum+y, c.Squares+y*y
 		}

@@ -17,7 +17,7 @@ const (
 	maxLogRatio = 30
 )
 
-func rate(c *model.OutcomeCount) float64 { return float64(c.Events) / float64(c.People) }
+func rate(c *model.OutcomeCount) float64 { return float64(c.Events) / float64(c.Users) }
 
 // deviance returns twice the log likelihood ratio between the observed rate of a variant and the rate p.
 func deviance(c *model.OutcomeCount, p float64) (sum float64) {
@@ -25,8 +25,8 @@ func deviance(c *model.OutcomeCount, p float64) (sum float64) {
 	if c.Events > 0 {
 		sum += float64(c.Events) * math.Log(rate(c)/p)
 	}
-	if c.Events < c.People {
-		sum += float64(c.People-c.Events) * math.Log((1-rate(c))/(1-p))
+	if c.Events < c.Users {
+		sum += float64(c.Users-c.Events) * math.Log((1-rate(c))/(1-p))
 	}
 	return 2 * sum
 }
@@ -36,8 +36,8 @@ func (r rates) ratioDeviance(ratio float64) (sum float64) {
 	for i := range r {
 		s := &r[i]
 		// The constrained control rate is the smaller root of a p² − b p + c, in the form that avoids cancellation.
-		a := ratio * float64(s.Control.People+s.Treatment.People)
-		b := ratio*float64(s.Treatment.People+s.Control.Events) + float64(s.Control.People+s.Treatment.Events)
+		a := ratio * float64(s.Control.Users+s.Treatment.Users)
+		b := ratio*float64(s.Treatment.Users+s.Control.Events) + float64(s.Control.Users+s.Treatment.Events)
 		c := float64(s.Control.Events + s.Treatment.Events)
 		p := 2 * c / (b + math.Sqrt(max(b*b-4*a*c, 0)))
 		sum += deviance(&s.Control, p) + deviance(&s.Treatment, ratio*p)
@@ -50,7 +50,7 @@ func (r rates) differenceDeviance(difference float64) (sum float64) {
 	const edge = 1e-14 // keeps both rates strictly between 0 and 1
 	for i := range r {
 		s := &r[i]
-		a, b, usersA, usersB := rate(&s.Control), rate(&s.Treatment), float64(s.Control.People), float64(s.Treatment.People)
+		a, b, usersA, usersB := rate(&s.Control), rate(&s.Treatment), float64(s.Control.Users), float64(s.Treatment.Users)
 		p := bisect(max(0, -difference)+edge, min(1, 1-difference)-edge, func(p float64) bool {
 			q := p + difference
 			return usersA*(a-p)*q*(1-q)+usersB*(b-q)*p*(1-p) > 0 // the sign of the likelihood's slope

@@ -19,7 +19,7 @@ type sample struct {
 }
 
 func (t Test) newSample(c model.OutcomeCount, center float64) sample {
-	users, x, d := float64(c.People), c.Covariate, c.Denominator
+	users, x, d := float64(c.Users), c.Covariate, c.Denominator
 	if t.rate {
 		c.Sum, c.Squares = float64(c.Events), float64(c.Events)
 	}

@@ -19,13 +19,13 @@ var (
 
 func stratumOfEventsAndUsersPerArm(eventsA, usersA, eventsB, usersB int64) sequential.Stratum {
 	return sequential.Stratum{
-		Control: model.OutcomeCount{People: usersA, Events: eventsA}, Treatment: model.OutcomeCount{People: usersB, Events: eventsB},
+		Control: model.OutcomeCount{Users: usersA, Events: eventsA}, Treatment: model.OutcomeCount{Users: usersB, Events: eventsB},
 	}
 }
 
 func armWithUsersMeanAndStdDev(users int64, mean, deviation float64) model.OutcomeCount {
 	n := float64(users)
-	return model.OutcomeCount{People: users, Events: users, Sum: n * mean, Squares: n*mean*mean + (n-1)*deviation*deviation}
+	return model.OutcomeCount{Users: users, Events: users, Sum: n * mean, Squares: n*mean*mean + (n-1)*deviation*deviation}
 }
 
 func mustCompare(t *testing.T, m model.OutcomeMetric, strata ...sequential.Stratum) sequential.Result {
@@ -241,5 +241,5 @@ func TestScore_DependsOnTotalsOnly(t *testing.T) {
 		"evidence of an earlier release is replaced")
 
 	require.Len(t, steady.Decisions, 1)
-	require.Less(t, steady.Decision(model.OutcomeVerdict{Arm: 1, Worse: true}).Arms[0].People, int64(2000), "the first significant look")
+	require.Less(t, steady.Decision(model.OutcomeVerdict{Arm: 1, Worse: true}).Arms[0].Users, int64(2000), "the first significant look")
 }

@@ -42,7 +42,7 @@ func newExperiment(m model.OutcomeMetric, weight float64, plannedUsers int64) *m
 func beginRound(r *model.Rollout, weight float64, at int64) {
 	r.Weight = toPercent(weight)
 	r.Rounds = append(r.Rounds, model.ExperimentRound{
-		At: at, Shares: []model.Percent{model.All - r.Weight, r.Weight}, People: make([]int64, 2),
+		At: at, Shares: []model.Percent{model.All - r.Weight, r.Weight}, Users: make([]int64, 2),
 	})
 }
 
@@ -104,7 +104,7 @@ func intervalEverMissesEffect(d design, random *rand.Rand) bool {
 		for i := range totals {
 			totals[i], _ = totals[i].Add(block[i])
 		}
-		if d.plannedEnd && totals[0].People+totals[1].People == x.PlannedUsers {
+		if d.plannedEnd && totals[0].Users+totals[1].Users == x.PlannedUsers {
 			test, x.Metrics[0].Final = test.Final(), &model.OutcomePoint{Arms: totals}
 		}
 		if r, ok := test.Compare(sequential.Strata(nil, totals, 1)...); !ok || !r.Rejects(ratio, difference) {
@@ -176,7 +176,7 @@ func usersToVerdict(d design, limit int, random *rand.Rand) float64 {
 	for block := range d.blocks(random) {
 		if x.Metrics[0] = addBlock(x.Metrics[0], test, 0, block[:]...); len(x.Metrics[0].Decisions) > 0 {
 			if m := x.Metrics[0]; experiment.Of(x, 0).Verdict == experiment.Better {
-				return float64(m.Arms[0].People + m.Arms[1].People)
+				return float64(m.Arms[0].Users + m.Arms[1].Users)
 			}
 			break
 		}

@@ -42,13 +42,13 @@ func (r *returningUsers) blocks(p population, random *rand.Rand) iter.Seq[[2]mod
 		p.users = len(waiting)
 		for slot := range (design{population: p}).blocks(random) { // only the number of arrivals is used
 			var block [2]model.OutcomeCount
-			arrived := slot[0].People + slot[1].People
+			arrived := slot[0].Users + slot[1].Users
 			for _, user := range waiting[:arrived] {
 				arm := 0
 				if r.buckets[user] < p.weight {
 					arm = 1
 				}
-				if block[arm].People++; random.Float64() < p.rates[arm]*r.risks[user] {
+				if block[arm].Users++; random.Float64() < p.rates[arm]*r.risks[user] {
 					block[arm].Events++
 				}
 			}
@@ -95,7 +95,7 @@ func (s simulatedRollout) run(random *rand.Rand) (_ experiment.Verdict, users fl
 			blocks = returning.blocks(p, random)
 		}
 		for block := range blocks {
-			now, users = now+1, users+float64(block[0].People+block[1].People)
+			now, users = now+1, users+float64(block[0].Users+block[1].Users)
 			if returning == nil || !returning.known {
 				r.Compared[0] = addBlock(r.Before(0, &model.OutcomeBlock{Until: now}), together, now, block[:]...)
 			}

@@ -56,7 +56,7 @@ func BenchmarkTeamApproval_NestedSegments(b *testing.B) {
 			n.mustApply(nestedSegmentsBatch(segments, 10*segments, "first"),
 				fsm.SetPolicy{Scope: dev, Policy: model.Policy{TeamApproval: new(true)}},
 				fsm.OpenChange{Scope: dev, Title: "Refresh", Commands: nestedSegmentsBatch(segments, 0, "second").Commands})
-			apply := fsm.TransitionChange{Scope: dev, ID: n.devEnv().Changes()[0].ID, Move: fsm.ChangeActionApply}
+			apply := fsm.TransitionChange{Scope: dev, ID: n.devEnv().Changes()[0].ID, Action: fsm.ChangeActionApply}
 			for b.Loop() {
 				require.ErrorContains(b, n.apply(apply), "its team must approve")
 			}

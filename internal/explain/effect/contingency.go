@@ -35,7 +35,7 @@ func (f *future) contingenciesOf(p *pending) (list []contingency) {
 	mayWait := len(p.requests) > 0 // a request can start a rollout
 	for _, flag := range p.flags {
 		for _, x := range slices.Concat(write.Before.Flag(flag).Overrides, write.After.Flag(flag).Overrides) {
-			editsLater = editsLater || x.Schedule != nil && x.Schedule.Land && !x.Done()
+			editsLater = editsLater || x.Schedule != nil && x.Schedule.Permanent && !x.Done()
 			mayWait = mayWait || strings.HasPrefix(x.Owner, model.OwnerRollout)
 		}
 	}
@@ -52,7 +52,7 @@ func (f *future) contingenciesOf(p *pending) (list []contingency) {
 				list = append(list, contingency{flag, x.Owner, !isKept && !isEdited})
 			case isKept && x.Effect != nil:
 				list = append(list, contingency{flag, x.Owner, false})
-			case isKept && editsLater && x.Schedule != nil && !x.Schedule.Land && !x.Done():
+			case isKept && editsLater && x.Schedule != nil && !x.Schedule.Permanent && !x.Done():
 				list = append(list, contingency{flag, x.Owner, true})
 			}
 		}

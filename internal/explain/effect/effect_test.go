@@ -105,7 +105,7 @@ func TestDescribe_Sentences(t *testing.T) {
 		"From 1 March, 05:00 UTC: everyone gets `off` instead of `on`.": {
 			putBooleanCommand("f", enabledServingOn),
 			putScheduleOfFCommand(model.Schedule{Action: model.ActionValue, Variant: "on", Start: "2030-02-01T00:00:00.000Z"}),
-			putScheduleOfFCommand(model.Schedule{Action: model.ActionValue, Variant: "off", Start: marchInstant, Land: true})},
+			putScheduleOfFCommand(model.Schedule{Action: model.ActionValue, Variant: "off", Start: marchInstant, Permanent: true})},
 		"90 % of users whose `plan` is `pro` get `on`, assigned by `org` (before: 100 %).": {
 			putBooleanCommand("f", rulesField(proPlanRule)+enabledServingOff),
 			putBooleanCommand("f",

@@ -288,7 +288,7 @@ func (n *narrative) isCompletion(c cause) bool {
 // isSuperseded reports whether the write replaces the rollout of a cause with another rollout.
 func (n *narrative) isSuperseded(c cause) bool {
 	return slices.ContainsFunc(n.future.present.write.After.Flag(c.flag).Overrides, func(x model.Override) bool {
-		return x.Owner != c.owner && x.Seat == c.rollout.Seat && strings.HasPrefix(x.Owner, model.OwnerRollout)
+		return x.Owner != c.owner && x.Controls == c.rollout.Controls && strings.HasPrefix(x.Owner, model.OwnerRollout)
 	})
 }
 

@@ -44,7 +44,7 @@ func startExperimentOfFCommands() []fsm.Command {
 			Metric: &model.OutcomeMetric{Key: "sales", Kind: model.OutcomeRate, Event: "sales", Good: model.GoodUp, Window: 60_000}},
 		fsm.PutExperiment{Scope: dev, Plan: &model.ExperimentPlan{Key: "test", Flag: "f", Metric: "sales",
 			Arms: []model.ExperimentArm{{Variant: "off", Weight: 50_000}, {Variant: "on", Weight: 50_000}}}},
-		fsm.TransitionExperiment{Scope: dev, Key: "test", Move: model.ExperimentStart},
+		fsm.TransitionExperiment{Scope: dev, Key: "test", Action: model.ExperimentStart},
 	}
 }
 
@@ -217,7 +217,7 @@ func TestDescribe_TransitionsOfRollout(t *testing.T) {
 		n := newNode(t)
 		n.mustApply(putF("off"), startRolloutOfFCommand(c.steps))
 		n.runUntil(today)
-		e := n.applyAndDescribe(fsm.TransitionRollout{Scope: dev, ID: n.devEnv().LiveRollouts()[0].ID, Move: c.action, Reason: "test"})
+		e := n.applyAndDescribe(fsm.TransitionRollout{Scope: dev, ID: n.devEnv().LiveRollouts()[0].ID, Action: c.action, Reason: "test"})
 		assert.Equal(t, c.want, e.Summary, name)
 	}
 }
@@ -226,7 +226,7 @@ func TestDescribe_PromotionNamesCompletionThatItMovesForward(t *testing.T) {
 	n := newNode(t)
 	n.mustApply(putF("off", ruleJSON("pro", "on", isPro)), startRolloutOfFCommand(timedSteps))
 	n.runUntil(today)
-	e := n.applyAndDescribe(fsm.TransitionRollout{Scope: dev, ID: n.devEnv().LiveRollouts()[0].ID, Move: model.RolloutActionPromote})
+	e := n.applyAndDescribe(fsm.TransitionRollout{Scope: dev, ID: n.devEnv().LiveRollouts()[0].ID, Action: model.RolloutActionPromote})
 	assert.NotContains(t, e.Summary, "uring the rollout")
 }
 
@@ -265,13 +265,13 @@ func TestDescribe_EventsThatRevealWrite(t *testing.T) {
 	t.Run("a paused rollout continues", func(t *testing.T) {
 		n := newNode(t)
 		n.mustApply(putAPI("off"), follower("off"), rolloutOfAPICommand(`"steps":[{"hold":"2000h"},{"setWeight":10},{"hold":"1h"}]`))
-		n.mustApply(fsm.TransitionRollout{Scope: dev, ID: n.devEnv().LiveRollouts()[0].ID, Move: model.RolloutActionPause})
+		n.mustApply(fsm.TransitionRollout{Scope: dev, ID: n.devEnv().LiveRollouts()[0].ID, Action: model.RolloutActionPause})
 		assert.Equal(t, "From 1 March, 05:00 UTC, if the rollout is promoted: everyone gets `on` instead of `off`.",
 			n.applyAndDescribe(valueOfFCommand("on", marchInstant, "")).Summary)
 	})
 	killF := fsm.Kill{Scope: dev, Key: "f"}
 	disableAPI := scheduleOfAPICommand(model.Schedule{Action: model.ActionDisable, Start: "2030-02-01T00:00:00.000Z"})
-	landing := putScheduleOfFCommand(model.Schedule{Action: model.ActionValue, Variant: "on", Start: marchInstant, Land: true})
+	landing := putScheduleOfFCommand(model.Schedule{Action: model.ActionValue, Variant: "on", Start: marchInstant, Permanent: true})
 	checkSentences(
 		t,
 		newCase("a schedule that has not begun is deleted",
@@ -293,7 +293,7 @@ func TestDescribe_EventsThatRevealWrite(t *testing.T) {
 		newCase("the write's own kill hides nothing", turnsOff, putF("on"), killF),
 		newCase("a description under a kill", "", putF("on"), killF, putEnabled("f", `"description":"text",`, "on")),
 		newCase("deleting a schedule does not reveal another schedule that follows an edit", "", putAPI("on"), follower("off"), disableAPI,
-			putScheduleOfFCommand(model.Schedule{Action: model.ActionValue, Variant: "red", Start: "2030-01-20T00:00:00.000Z", Land: true}),
+			putScheduleOfFCommand(model.Schedule{Action: model.ActionValue, Variant: "red", Start: "2030-01-20T00:00:00.000Z", Permanent: true}),
 			valueOfFCommand("on", marchInstant, "")),
 	)
 }

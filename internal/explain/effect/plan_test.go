@@ -192,7 +192,7 @@ func TestPlan_IsIncompleteInDeletedEnvironment(t *testing.T) {
 	request, _ := env.Change(id)
 	after, err := n.store.State().AfterChange(env, id)
 	require.NoError(t, err)
-	n.mustApply(fsm.TransitionChange{Scope: dev, ID: id, Move: fsm.ChangeActionCancel},
+	n.mustApply(fsm.TransitionChange{Scope: dev, ID: id, Action: fsm.ChangeActionCancel},
 		fsm.DeleteEnvironment{Tenant: dev.Tenant, Environment: dev.Environment})
 	flags, complete := Plan(n.store.State(), env, after, request, today)
 	assert.False(t, complete)

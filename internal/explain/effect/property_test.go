@@ -267,7 +267,7 @@ func (g generator) schedule(i int) fsm.Command {
 	if g.oneIn(3) {
 		s.End = day(start + 1)
 	} else {
-		s.Land = g.oneIn(2)
+		s.Permanent = g.oneIn(2)
 	}
 	return fsm.PutSchedule{Scope: dev, Schedule: s}
 }

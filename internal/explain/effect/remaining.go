@@ -78,7 +78,7 @@ func RemainingWeight(env *fsm.Environment, r *model.Rollout) int {
 	if f == nil || Status(f, env.Overrides(r.Flag)) != "on" {
 		return 0
 	}
-	if serve := model.ServeAt(model.Effective(f, env.Overrides(r.Flag)), r.Seat); serve != nil {
+	if serve := model.ServeAt(model.Effective(f, env.Overrides(r.Flag)), r.Controls); serve != nil {
 		return flagrule.WeightsOf(*serve)[r.Candidate]
 	}
 	return 0
@@ -95,7 +95,7 @@ func flagAfterStop(env *fsm.Environment, r *model.Rollout) *evaluator.Flag {
 
 func isTakenOver(env *fsm.Environment, r *model.Rollout) bool {
 	return slices.ContainsFunc(env.Rollouts(), func(other *model.Rollout) bool {
-		return other.Flag == r.Flag && other.Seat == r.Seat && other.Revision > r.Revision && !other.Phase.Retriable()
+		return other.Flag == r.Flag && other.Controls == r.Controls && other.Revision > r.Revision && !other.Phase.Retriable()
 	})
 }
 

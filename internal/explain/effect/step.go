@@ -51,7 +51,7 @@ func (s step) recurs() bool {
 
 // editsDefinition reports whether the step writes a definition, which an override can hide.
 func (s step) editsDefinition() bool {
-	return s.request != nil || s.kind == expiry || s.completes || s.schedule != nil && s.schedule.Land
+	return s.request != nil || s.kind == expiry || s.completes || s.schedule != nil && s.schedule.Permanent
 }
 
 // branch is one side of a timeline.
@@ -200,9 +200,9 @@ func (b *branch) run(s step, now int64) (ran bool, err error) {
 			return false, errTooLarge
 		}
 		b.requests = slices.DeleteFunc(b.requests, func(c *fsm.Change) bool { return c == s.request })
-		c := fsm.TransitionChange{Scope: scope, ID: s.request.ID, Move: fsm.ChangeActionDue}
+		c := fsm.TransitionChange{Scope: scope, ID: s.request.ID, Action: fsm.ChangeActionDue}
 		if s.request == b.future.proposed {
-			c.Move = fsm.ChangeActionApply
+			c.Action = fsm.ChangeActionApply
 		}
 		before := b.Environment()
 		err := b.Run(c)
@@ -212,9 +212,9 @@ func (b *branch) run(s step, now int64) (ran bool, err error) {
 		after, ok := b.Environment().Change(c.ID)
 		return ok && after.Executed > 0, err
 	case rolloutStep:
-		c := fsm.TransitionRollout{Scope: scope, ID: s.rollout.ID, Move: model.RolloutActionPromote}
+		c := fsm.TransitionRollout{Scope: scope, ID: s.rollout.ID, Action: model.RolloutActionPromote}
 		if s.rollout.Current() == nil {
-			c.Move = model.RolloutActionPromoteFull
+			c.Action = model.RolloutActionPromoteFull
 		}
 		return true, b.Run(c)
 	}

@@ -223,7 +223,7 @@ func (n *node) runUntil(at time.Time) bool {
 		}
 		requestIndex += 50
 		n.store.Apply([]fsm.Entry{{Index: requestIndex, Term: 1}})
-		require.NoError(n.t, n.applyAs(system, fsm.TransitionChange{Scope: dev, ID: steps[0].Change.ID, Move: fsm.ChangeActionDue}))
+		require.NoError(n.t, n.applyAs(system, fsm.TransitionChange{Scope: dev, ID: steps[0].Change.ID, Action: fsm.ChangeActionDue}))
 	}
 	for n.advanceRollout() {
 	}
@@ -236,9 +236,9 @@ func (n *node) advanceRollout() bool {
 		if r.Phase == model.PhasePaused || !r.StepDone(n.now.UnixMilli()) {
 			continue
 		}
-		c := fsm.TransitionRollout{Scope: dev, ID: r.ID, Move: model.RolloutActionAdvance, Seq: r.Seq + 1}
+		c := fsm.TransitionRollout{Scope: dev, ID: r.ID, Action: model.RolloutActionAdvance, Seq: r.Seq + 1}
 		if r.Step == len(r.Steps())-1 {
-			c.Move = model.RolloutActionComplete
+			c.Action = model.RolloutActionComplete
 		}
 		command, err := fsm.EncodeCommand(c)
 		require.NoError(n.t, err)
@@ -275,7 +275,7 @@ func (g generator) twinWrite(env *fsm.Environment) fsm.Command {
 	case 0, 1, 2:
 		s := g.schedule(i).(fsm.PutSchedule)
 		end := s.Schedule.Start
-		s.Schedule.Start, s.Schedule.End, s.Schedule.Land = "", "", false
+		s.Schedule.Start, s.Schedule.End, s.Schedule.Permanent = "", "", false
 		s.Schedule.Cron = "0 " + g.pick("9", "12", "17") + " * * " + g.pick("*", "*", "1", "5")
 		if g.oneIn(3) {
 			s.Schedule.End = end
@@ -293,7 +293,7 @@ func (g generator) twinWrite(env *fsm.Environment) fsm.Command {
 		}
 	case 5:
 		if live := env.LiveRollouts(); len(live) > 0 && g.oneIn(2) {
-			return fsm.TransitionRollout{Scope: dev, ID: live[0].ID, Move: model.RolloutActionAbort}
+			return fsm.TransitionRollout{Scope: dev, ID: live[0].ID, Action: model.RolloutActionAbort}
 		}
 		start := startRolloutOfFCommand(`"steps":[{"setWeight":25},{"hold":"5h"},{"setWeight":50},{"hold":"30h"}]`).(fsm.StartRollout)
 		start.Plan.Flag, start.Plan.Target.Variant = flagKey(i), g.pick(variants...)
@@ -326,7 +326,7 @@ func (n *node) scheduleRequest(at time.Time, commands ...fsm.Command) (id string
 		return "", err
 	}
 	id = n.devEnv().Changes()[0].ID
-	return id, n.applyAs(model.Actor{Kind: "user", ID: "approver"}, fsm.TransitionChange{Scope: dev, ID: id, Move: fsm.ChangeActionApprove})
+	return id, n.applyAs(model.Actor{Kind: "user", ID: "approver"}, fsm.TransitionChange{Scope: dev, ID: id, Action: fsm.ChangeActionApprove})
 }
 
 // interrupt ends some kills, rollouts and scheduled requests in both nodes, and reports whether it ended any.
@@ -344,10 +344,10 @@ func (g generator) interrupt(without, with *node) (ended bool) {
 	}
 	for _, r := range with.devEnv().LiveRollouts() {
 		other, ok := without.devEnv().Rollout(r.ID)
-		end(ok && other.Phase.Live(), fsm.TransitionRollout{Scope: dev, ID: r.ID, Move: model.RolloutActionAbort})
+		end(ok && other.Phase.Live(), fsm.TransitionRollout{Scope: dev, ID: r.ID, Action: model.RolloutActionAbort})
 	}
 	for _, c := range with.devEnv().ScheduledChanges() {
-		end(true, fsm.TransitionChange{Scope: dev, ID: c.ID, Move: fsm.ChangeActionCancel})
+		end(true, fsm.TransitionChange{Scope: dev, ID: c.ID, Action: fsm.ChangeActionCancel})
 	}
 	return ended
 }

@@ -9,7 +9,7 @@ import (
 // Event describes a transition of a rollout. It returns "" for one that only begins a waiting step.
 func Event(r *model.Rollout, e *model.Event) string {
 	who, reason, why := actorName(e.Actor), cmp.Or(e.Added, e.Pause), e.Why
-	if e.Kind == model.EventPaused && e.Move != model.RolloutActionPause {
+	if e.Kind == model.EventPaused && e.Action != model.RolloutActionPause {
 		why = "" // at a gate step, the server appends its own message
 	}
 	list := evidenceOf(r, e)
@@ -27,7 +27,7 @@ func Event(r *model.Rollout, e *model.Event) string {
 	if e.Kind == model.EventCompleted {
 		return describeCompleted(e)
 	}
-	switch e.Move {
+	switch e.Action {
 	case model.RolloutActionStart:
 		return who + " started the rollout at " + to.audience() + "."
 	case model.RolloutActionRetry:
@@ -69,7 +69,7 @@ func Event(r *model.Rollout, e *model.Event) string {
 	case model.RolloutActionDismiss:
 		return who + " ended the preview."
 	}
-	return cmp.Or(automaticEvents[e.Move], "The state of the rollout changed.")
+	return cmp.Or(automaticEvents[e.Action], "The state of the rollout changed.")
 }
 
 func evidenceOf(r *model.Rollout, e *model.Event) (list metrics) {
@@ -93,7 +93,7 @@ var automaticEvents = map[model.RolloutAction]string{
 }
 
 func describeCompleted(e *model.Event) string {
-	switch e.Move {
+	switch e.Action {
 	case model.RolloutActionComplete:
 		return "The rollout completed."
 	case model.RolloutActionStart:

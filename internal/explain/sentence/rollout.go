@@ -52,7 +52,7 @@ func EndEvent(r *model.Rollout) *model.Event {
 		return nil
 	}
 	for _, e := range slices.Backward(r.History()) {
-		if e.Move != model.RolloutActionDismiss { // a preview is dismissed after the end
+		if e.Action != model.RolloutActionDismiss { // a preview is dismissed after the end
 			return &e
 		}
 	}
@@ -112,7 +112,7 @@ func candidateName(r *model.Rollout) string {
 
 func describeCompletion(r *model.Rollout) string {
 	text := r.Flag + " now serves " + candidateName(r)
-	if rule, ok := strings.CutPrefix(r.Seat, model.TargetRule); ok {
+	if rule, ok := strings.CutPrefix(r.Controls, model.TargetRule); ok {
 		return text + " in rule " + rule + "."
 	}
 	if r.Plan().Target.Value == nil {

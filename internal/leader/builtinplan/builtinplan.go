@@ -121,7 +121,7 @@ func (o Options) StartCommand(r *model.Rollout, environment string) string {
 	for _, weight := range o.Steps {
 		steps = append(steps, strings.TrimSuffix(weight.String(), "%"))
 	}
-	addIf(r.Plan().Seat != "", "--controls", r.Seat)
+	addIf(r.Plan().Controls != "", "--controls", r.Controls)
 	addIf(target.By != "", "--by", target.By)
 	addIf(len(steps) > 0 && !slices.Equal(o.Steps, defaultSteps), "--steps", strings.Join(steps, ","))
 	addIf(o.Hold != defaultHold, "--hold", o.Hold.String())

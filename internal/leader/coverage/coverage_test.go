@@ -146,13 +146,13 @@ func TestUncovered_Table(t *testing.T) {
 			setup:   commands{flag("p", true, "off", staff), requiring("p", flag("f", true, "off")), rolloutOf(t, "f")},
 			request: commands{flag("p", true, "on", staff)}, isKept: kept, meanwhile: func(n *node, _ string) {
 				for range 2 {
-					n.write(fsm.TransitionRollout{Scope: dev, ID: n.env().LiveRollouts()[0].ID, Move: model.RolloutActionPromote})
+					n.write(fsm.TransitionRollout{Scope: dev, ID: n.env().LiveRollouts()[0].ID, Action: model.RolloutActionPromote})
 				}
 			}},
 		{name: "the rollout that retires a killed flag is aborted",
 			setup:   commands{flag("f", true, "on"), retirement, fsm.Kill{Scope: dev, Key: "f"}},
 			request: commands{fsm.Unkill{Scope: dev, Key: "f"}}, isKept: lost, meanwhile: func(n *node, _ string) {
-				n.write(fsm.TransitionRollout{Scope: dev, ID: n.env().LiveRollouts()[0].ID, Move: model.RolloutActionAbort, Reason: "test"})
+				n.write(fsm.TransitionRollout{Scope: dev, ID: n.env().LiveRollouts()[0].ID, Action: model.RolloutActionAbort, Reason: "test"})
 			}},
 		{name: "a dependent flag begins a rollout", setup: commands{flag("p", false, "on"), requiring("p", flag("f", true, "off"))},
 			request: commands{setEnabled("p", true)}, meanwhile: writes(rolloutOf(t, "f")), isKept: lost},

@@ -98,7 +98,7 @@ func (n *node) open(start time.Time, commands ...fsm.Command) string {
 }
 
 func action(id string, move fsm.ChangeAction) fsm.TransitionChange {
-	return fsm.TransitionChange{Scope: dev, ID: id, Move: move}
+	return fsm.TransitionChange{Scope: dev, ID: id, Action: move}
 }
 
 func (n *node) approveAs(actor model.Actor, id, hash string) error {

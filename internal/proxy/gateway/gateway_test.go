@@ -81,7 +81,7 @@ func TestOutput_SetsHTTPRouteWeights_Long(t *testing.T) {
 	gatewaySays(2, "False", "NotAllowedByListeners")
 	require.EqualError(t, state().Problem, "gateway web reports NotAllowedByListeners: why")
 	gatewaySays(2, "True", "Accepted")
-	require.Equal(t, proxy.State{Split: split(5, tenth), Shares: split(5, tenth).Shares(), Keeps: model.KeepsShare}, state())
+	require.Equal(t, proxy.State{Split: split(5, tenth), Shares: split(5, tenth).Shares(), Stickiness: model.KeepsShare}, state())
 
 	edit("add", "/spec/parentRefs/1", `{"name": "second"}`)
 	gatewaySays(3, "True", "Accepted")
@@ -96,7 +96,7 @@ func TestOutput_SetsHTTPRouteWeights_Long(t *testing.T) {
 		fmt.Sprintf("%v %s %v", edited.Rewrite, edited.Editor, edited.Shares))
 	require.NoError(t, o.Write(t.Context(), split(5, tenth)))
 	require.False(t, state().Rewrite)
-	require.Equal(t, model.KeepsSessions, state().Keeps, "and they stay")
+	require.Equal(t, model.KeepsSessions, state().Stickiness, "and they stay")
 
 	// Another client inserts a backend between the read and the patch.
 	read, err := o.get(t.Context(), "shop")

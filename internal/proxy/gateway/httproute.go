@@ -136,7 +136,7 @@ func (h *httpRoute) patch(split *proxy.Split, changes []change) ([]byte, error) 
 
 // state compares the weights with the split that was written last. manager is hoist's field manager name.
 func (h *httpRoute) state(manager string) proxy.State {
-	state := proxy.State{Split: h.split(), Keeps: model.KeepsShare}
+	state := proxy.State{Split: h.split(), Stickiness: model.KeepsShare}
 	if state.Split == nil {
 		return state
 	}
@@ -155,7 +155,7 @@ func (h *httpRoute) state(manager string) proxy.State {
 	state.Shares = shown.shares()
 	notes, state.Problem = h.checkAccepted(changes)
 	if shown.SessionPersistence != nil {
-		state.Keeps = model.KeepsSessions
+		state.Stickiness = model.KeepsSessions
 	}
 	if len(state.Split.Matches) > 0 {
 		notes = append(notes, "the route's matches are not applied; write them as rules of the HTTPRoute")

@@ -143,7 +143,7 @@ func (cs *clients) state(split *proxy.Split, t *topology) proxy.State {
 	defer cs.mu.Unlock()
 	_, listens := t.listeners[split.Route]
 	connected := map[dialect]bool{}
-	state := proxy.State{Split: split, Shares: split.Shares(), Keeps: model.KeepsUsers, Undercounts: true}
+	state := proxy.State{Split: split, Shares: split.Shares(), Stickiness: model.KeepsUsers, Undercounts: true}
 	for _, id := range slices.Sorted(maps.Keys(cs.streams)) {
 		c := cs.streams[id]
 		// An Envoy that rejected its listener never subscribes to the route.
@@ -162,9 +162,9 @@ func (cs *clients) state(split *proxy.Split, t *topology) proxy.State {
 	case len(connected) == 0:
 		return proxy.State{Split: split, Problem: errors.New("no xDS client subscribes to the route; is Envoy or a gRPC client connected?")}
 	case connected[proxyless]:
-		state.Keeps, state.Note = model.KeepsShare, "gRPC clients pick a random target for each call"
+		state.Stickiness, state.Note = model.KeepsShare, "gRPC clients pick a random target for each call"
 	case !listens:
-		state.Keeps, state.Note =
+		state.Stickiness, state.Note =
 			"", "users stay on their target, and matches apply, only if Envoy's own listener has a Lua filter named "+luaFilter
 	}
 	return state

@@ -88,7 +88,7 @@ func TestServer_GRPCClientsFollowSplit(t *testing.T) {
 	}
 	require.InDelta(t, 1000, calls[v2], 180, "six standard deviations, since the client draws without a seed")
 	soon(func() bool { return state().Problem == nil })
-	require.Equal(t, model.KeepsShare, state().Keeps)
+	require.Equal(t, model.KeepsShare, state().Stickiness)
 	for range 10 {
 		require.Equal(t, v2, call("x-canary", "always"))
 		require.Equal(t, v2, call("cookie", "a=b; beta=1"))

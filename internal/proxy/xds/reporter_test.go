@@ -78,9 +78,9 @@ func TestClients_ReportsStickinessOnlyWithGeneratedListener(t *testing.T) {
 	require.NoError(t, err)
 	cs := newClients()
 	cs.streams[1] = &client{dialect: envoy, routes: []string{"shop"}, acknowledged: map[string]string{"shop": split.Line()}}
-	require.Equal(t, model.KeepsUsers, cs.state(split, &topology{listeners: map[string]address{"shop": {}}}).Keeps)
+	require.Equal(t, model.KeepsUsers, cs.state(split, &topology{listeners: map[string]address{"shop": {}}}).Stickiness)
 	state := cs.state(split, &topology{})
-	require.Empty(t, state.Keeps)
+	require.Empty(t, state.Stickiness)
 	require.Contains(t, state.Note, "only if Envoy's own listener has a Lua filter")
 }
 

@@ -14,7 +14,7 @@ import (
 // Protocol translates flags into flagd's flag definition format.
 var Protocol = bridge.Protocol{
 	Name: "flagd", Flag: translate,
-	Room: 4<<20 - 256<<10, // gRPC clients accept messages of up to 4 MiB
+	Capacity: 4<<20 - 256<<10, // gRPC clients accept messages of up to 4 MiB
 	Document: func(flags map[string]json.RawMessage, leftOut map[string]string) any {
 		return map[string]any{"flags": flags, "hoistLeftOut": leftOut}
 	},

@@ -138,8 +138,8 @@ func (c *call) admit(verb string) (err error) {
 	if err := c.caller.Meter(); err != nil {
 		return err
 	}
-	c.view, c.federated = c.caller.View(), c.Places.Others[c.caller.Scope("")]
-	c.env, err = c.Places.For(c.caller.Scope(""), c.view.Filter)
+	c.view, c.federated = c.caller.View(), c.Environments.Federated[c.caller.Scope("")]
+	c.env, err = c.Environments.For(c.caller.Scope(""), c.view.Filter)
 	if err == nil && verb == fsm.VerbEvaluate && !c.view.Trial {
 		c.env.Clients.Evaluated(clients.FlagdRPC, c.caller.Record(), usage.ChosenName(c.caller.Record(), c.header))
 	}

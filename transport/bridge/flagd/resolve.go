@@ -87,9 +87,9 @@ func (c *call) evaluate(ctx context.Context, key string, about *evaluator.Contex
 	result := s.Outcome(flag, about)
 	if !c.caller.IsOperator() {
 		c.env.RecordUse(c.application(), flag, result, about)
-		c.Places.Exposed(c.env, key, result, about)
+		c.Environments.Exposed(c.env, key, result, about)
 	}
-	c.Places.Traces.Done(c.header, c.env.Scope, key, revision, result)
+	c.Environments.Traces.Done(c.header, c.env.Scope, key, revision, result)
 	return c.countResult(flag, result), nil
 }
 

@@ -129,7 +129,7 @@ func follow[Out any](
 	ctx, cancel := c.Streams.UntilClose(ctx)
 	defer cancel()
 	var seen *evaluator.Snapshot
-	mustEnd := reconnect.WhileCutOff(out.ResponseHeader(), func() time.Duration { return c.Places.Source.Age(c.env.Scope) })
+	mustEnd := reconnect.WhileCutOff(out.ResponseHeader(), func() time.Duration { return c.Environments.Source.Age(c.env.Scope) })
 	for now := c.env.Live.Snapshot(); ctx.Err() == nil; {
 		if now.Epoch() == "" {
 			return c.env.NotReady()

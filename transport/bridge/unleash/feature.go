@@ -21,7 +21,7 @@ const (
 
 // Protocol translates flags into Unleash features.
 var Protocol = bridge.Protocol{
-	Name: "unleash", Companion: variantSuffix, Room: 64 << 20,
+	Name: "unleash", Companion: variantSuffix, Capacity: 64 << 20,
 	Flag: translate,
 	Document: func(flags map[string]json.RawMessage, leftOut map[string]string) any {
 		features := []json.RawMessage{}

@@ -36,9 +36,9 @@ func (h *handler) metrics(w http.ResponseWriter, c call) error {
 	if err != nil {
 		return err
 	}
-	all, served := h.Places.Source.Live(c.env.Scope.Tenant, c.env.Scope.Environment)
+	all, served := h.Environments.Source.Live(c.env.Scope.Tenant, c.env.Scope.Environment)
 	if !served {
-		return h.Places.Source.Missing(c.env.Scope)
+		return h.Environments.Source.Missing(c.env.Scope)
 	}
 	snapshot, application := document.Snapshot, c.application(body.AppName)
 	add := func(key, variant string, n uint64) {

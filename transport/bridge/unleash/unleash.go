@@ -79,7 +79,7 @@ func (h *handler) serve(w http.ResponseWriter, r *http.Request) error {
 	if err := caller.Meter(); err != nil {
 		return err
 	}
-	env, err := h.Places.For(caller.Scope(""), caller.View().Filter)
+	env, err := h.Environments.For(caller.Scope(""), caller.View().Filter)
 	if err != nil {
 		return err
 	}

@@ -23,7 +23,7 @@ func HasConflict(state *fsm.State, env *fsm.Environment, id string) bool {
 	if !ok {
 		return false
 	}
-	v := state.MergeVerdict(env, c, fsm.TransitionChange{Move: fsm.ChangeActionApply})
+	v := state.MergeVerdict(env, c, fsm.TransitionChange{Action: fsm.ChangeActionApply})
 	return v != nil && len(v.Conflicts) > 0
 }
 
@@ -129,10 +129,10 @@ func UnscheduledBlocker(state *fsm.State, env *fsm.Environment, c *fsm.Change) *
 		return nil
 	}
 	schedule := fsm.TransitionChange{
-		Scope: model.Scope{Tenant: env.Tenant(), Environment: env.Key()},
-		ID:    c.ID,
-		Move:  fsm.ChangeActionSchedule,
-		At:    c.StartAt,
+		Scope:  model.Scope{Tenant: env.Tenant(), Environment: env.Key()},
+		ID:     c.ID,
+		Action: fsm.ChangeActionSchedule,
+		At:     c.StartAt,
 	}
 	_, _, err := changecheck.SimulateAction(context.Background(), state, schedule, now)
 	if conflict, ok := errors.AsType[*model.Error](err); ok && conflict.Kind == model.KindConflict {

@@ -24,15 +24,15 @@ var states = []string{Lagging, Silent, Unconfirmed, Current}
 type Client struct {
 	Application, ApplicationVersion, Instance, SDK, SDKVersion string
 
-	Protocol    string
-	Form        uint32 // the schema version of a Sync client
-	Via         string // the instance of the edge to which it is connected
-	Address     string
-	TokenName   string
-	Connections uint32
-	Epoch       string
-	Revision    uint64
-	Heard       time.Duration // time since it was last heard from
+	Protocol      string
+	SchemaVersion uint32 `json:"Form"` // of a Sync client
+	Via           string // the instance of the edge to which it is connected
+	Address       string
+	TokenName     string
+	Connections   uint32
+	Epoch         string
+	Revision      uint64
+	Heard         time.Duration // time since it was last heard from
 
 	CountsRequests bool
 
@@ -60,7 +60,7 @@ func clientOf(s *hoistv1.ClientStatus) Client {
 	return Client{
 		Application: c.GetApplication(), ApplicationVersion: c.GetApplicationVersion(),
 		Instance: c.GetInstance(), SDK: c.GetSdk(), SDKVersion: c.GetSdkVersion(),
-		Protocol: s.GetProtocol(), Form: s.GetForm(), Via: s.GetVia(), Address: s.GetAddress(),
+		Protocol: s.GetProtocol(), SchemaVersion: s.GetForm(), Via: s.GetVia(), Address: s.GetAddress(),
 		TokenName: s.GetTokenName(), Connections: s.GetConnections(), CountsRequests: s.GetCountsRequests(),
 		Epoch: s.GetEpoch(), Revision: s.GetRevision(), Heard: time.Duration(s.GetAgeMs()) * time.Millisecond,
 		session: c.GetSession(), tokenID: s.GetTokenId(), edgeToken: s.GetEdgeToken(),

@@ -23,7 +23,7 @@ import (
 type Archive interface {
 	Head() (seq uint64, hash string)
 	Find(want model.AuditFilter, before uint64, limit int) ([]model.Written, error)
-	Rows(after uint64, limit, bytes int) ([]model.Written, error)
+	AuditEvents(after uint64, limit, bytes int) ([]model.Written, error)
 }
 
 // Point is a position in the history: a revision, or else a time. Writes at exactly that position are included.
@@ -120,7 +120,7 @@ func OpenLog(state *fsm.State, archive Archive) (*Log, error) {
 	if last = min(last, l.head); last == 0 {
 		return l, nil
 	}
-	stored, err := archive.Rows(last-1, 1, 1)
+	stored, err := archive.AuditEvents(last-1, 1, 1)
 	if err != nil || len(stored) == 0 {
 		return l, err
 	}
@@ -136,7 +136,7 @@ func OpenLog(state *fsm.State, archive Archive) (*Log, error) {
 // Read returns up to limit events that follow after. It skips over missing events.
 func (l *Log) Read(after uint64, limit int) ([]model.Written, error) {
 	if after < l.archived {
-		events, err := l.archive.Rows(after, int(min(uint64(limit), l.archived-after)), pageBytes)
+		events, err := l.archive.AuditEvents(after, int(min(uint64(limit), l.archived-after)), pageBytes)
 		events = slices.DeleteFunc(events, func(w model.Written) bool { return w.Seq > l.archived })
 		if err != nil || len(events) > 0 {
 			return events, err

@@ -41,7 +41,7 @@ func (g commandGenerator) randomCommand() fsm.Command {
 			newest := slices.MaxFunc(all, func(a, b *model.Rollout) int { return int(a.Revision) - int(b.Revision) })
 			return fsm.TransitionRollout{
 				Scope: devScope, ID: newest.ID, Reason: "test",
-				Move: pickRandom(g, model.RolloutActionPromote, model.RolloutActionPromote, model.RolloutActionPromoteFull,
+				Action: pickRandom(g, model.RolloutActionPromote, model.RolloutActionPromote, model.RolloutActionPromoteFull,
 					model.RolloutActionAbort, model.RolloutActionRetry),
 			}
 		}
@@ -51,10 +51,10 @@ func (g commandGenerator) randomCommand() fsm.Command {
 		if all := g.devEnvironment().Experiments(); len(all) > 0 {
 			c := fsm.TransitionExperiment{
 				Scope: devScope, Key: pickRandom(g, all...).Key,
-				Move: pickRandom(g, model.ExperimentStart, model.ExperimentStart, model.ExperimentPause,
+				Action: pickRandom(g, model.ExperimentStart, model.ExperimentStart, model.ExperimentPause,
 					model.ExperimentResume, model.ExperimentShip),
 			}
-			if c.Move == model.ExperimentShip {
+			if c.Action == model.ExperimentShip {
 				c.Variant = "b"
 			}
 			return c
@@ -68,7 +68,7 @@ func (g commandGenerator) randomCommand() fsm.Command {
 		soon, later := model.Instant(g.now+3000), model.Instant(g.now+20_000)
 		return fsm.PutSchedule{Scope: devScope, Schedule: pickRandom(g,
 			&model.Schedule{Flag: key, Action: model.ActionValue, Variant: "b", Start: soon, End: later},
-			&model.Schedule{Flag: key, Action: model.ActionDisable, Start: soon, Land: true},
+			&model.Schedule{Flag: key, Action: model.ActionDisable, Start: soon, Permanent: true},
 			&model.Schedule{
 				Flag: key, Variant: "b", Base: "a", Levels: []model.Level{{At: soon, Weight: 50_000}, {At: later, Weight: 100_000}},
 			})}

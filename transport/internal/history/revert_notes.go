@@ -72,13 +72,13 @@ func (pl *planner) currentOverrideNotes(n node) (out []string) {
 		case x.Owner == model.OwnerKill:
 			out = append(out, "it stays killed")
 		case x.Schedule == nil:
-			out = append(out, fmt.Sprintf("%s is not stopped and still controls its %s", ownerName(x), x.Seat))
+			out = append(out, fmt.Sprintf("%s is not stopped and still controls its %s", ownerName(x), x.Controls))
 		case x.Schedule.Declared(): // part of the definitions
 		case x.Effect == nil && (x.Progress.Over || x.Done()):
 		case deleted:
 			out = append(out, ownerName(x)+" is deleted with the flag")
 		default:
-			out = append(out, fmt.Sprintf("%s is kept and can override its %s", ownerName(x), x.Seat))
+			out = append(out, fmt.Sprintf("%s is kept and can override its %s", ownerName(x), x.Controls))
 		}
 	}
 	return out

@@ -77,7 +77,7 @@ func TestRevert_KeepsOverrides(t *testing.T) {
 		"experiment on a new flag": {later: func() []fsm.Command {
 			return []fsm.Command{
 				putSalesMetricCommand, f.putFlagServingCommand("new", "a", ""), putExperimentCommand("x", "new", 99_999),
-				fsm.TransitionExperiment{Scope: devScope, Key: "x", Move: model.ExperimentStart},
+				fsm.TransitionExperiment{Scope: devScope, Key: "x", Action: model.ExperimentStart},
 			}
 		}, serves: map[string]string{"new": "b"}, notes: []string{
 			`flag new is not reverted: experiment "x" controls`, "experiment x is not stopped",
@@ -116,7 +116,7 @@ func TestRevert_ReportsEndedOverrides(t *testing.T) {
 		f.putFlagServingCommand("released", "a", ""), startRolloutToBCommand("released", 10_000))
 	id := model.RolloutID("p", at.Revision)
 	f.mustApply(unkillCommand("killed"), fsm.TransitionRollout{
-		Scope: devScope, ID: id, Move: model.RolloutActionPromoteFull, Reason: "test",
+		Scope: devScope, ID: id, Action: model.RolloutActionPromoteFull, Reason: "test",
 	})
 	plan, err := f.mustLoadPast(at).Revert(t.Context(), model.Actor{}, nil)
 	require.NoError(t, err)

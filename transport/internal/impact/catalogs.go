@@ -50,7 +50,7 @@ func (c *catalogs) omittedFlags(id catalogID, write *changes, written map[string
 		default:
 			reasons[key] = fmt.Sprintf("all flags together exceed the %g MiB that %s clients accept, so the largest are omitted and those "+
 				"clients use the default in their code; shorten the largest segments, or move the clients to an SDK",
-				float64(protocol.Room)/(1<<20), id.protocol)
+				float64(protocol.Capacity)/(1<<20), id.protocol)
 		}
 	}
 	return reasons

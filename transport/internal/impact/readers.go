@@ -83,7 +83,7 @@ func audienceOf(list clients.List) audience {
 	for _, c := range list.Clients {
 		r := reader{protocol: c.Protocol}
 		if c.Protocol == clients.Sync {
-			r.schemaVersion = max(int(c.Form), evaluator.FirstSchemaVersion)
+			r.schemaVersion = max(int(c.SchemaVersion), evaluator.FirstSchemaVersion)
 		}
 		if _, translated := translations[c.Protocol]; translated || c.Protocol == clients.Sync && c.SDK == "" {
 			a.unreporting = append(a.unreporting, strconv.Quote(c.Name()))

@@ -34,10 +34,10 @@ func ServeContexts(cluster peers.Cluster, places *source.ServedEnvironments) {
 		tenant, environment, _ := strings.Cut(string(request), "/")
 		var sample serverSample
 		if p := places.Find(model.Scope{Tenant: tenant, Environment: environment}); p != nil {
-			if p.People == nil {
+			if p.RecentContexts == nil {
 				return nil, errors.New("keeps no contexts, because no_preview is set")
 			}
-			sample.Contexts, sample.Skipped = p.People.Recent()
+			sample.Contexts, sample.Skipped = p.RecentContexts.Recent()
 		}
 		var response bytes.Buffer
 		err := gob.NewEncoder(&response).Encode(sample)

@@ -51,7 +51,7 @@ func (n *Node) StartButtonExperimentOnCheckout(t testing.TB) {
 	})
 	n.Write(t, fsm.PutExperiment{Scope: DevScope, Plan: &model.ExperimentPlan{Key: "button", Flag: "checkout", Metric: "sales",
 		Arms: []model.ExperimentArm{{Variant: "off", Weight: 1}, {Variant: "on", Weight: 99_999}}}})
-	n.Write(t, fsm.TransitionExperiment{Scope: DevScope, Key: "button", Move: model.ExperimentStart})
+	n.Write(t, fsm.TransitionExperiment{Scope: DevScope, Key: "button", Action: model.ExperimentStart})
 }
 
 const (

@@ -113,7 +113,7 @@ func (l *AuditLog) EventsAfter(
 		return true
 	}
 	if kept := l.ledgerHead(state); scanned < kept {
-		rows, err := l.ledger.Rows(scanned, maxScannedEvents, maxScannedBytes)
+		rows, err := l.ledger.AuditEvents(scanned, maxScannedEvents, maxScannedBytes)
 		if err != nil {
 			return nil, 0, err
 		}
@@ -179,7 +179,7 @@ func (l *AuditLog) Verify(ctx context.Context, state *fsm.State) (model.AuditRep
 			if report.First == 0 {
 				report.First = row.Seq
 			}
-			report.Rows, report.Last, report.Hash = report.Rows+1, row.Seq, row.Hash
+			report.Events, report.Last, report.Hash = report.Events+1, row.Seq, row.Hash
 		}
 	}
 	// Rollout events have a separate log and hash chain.

@@ -93,7 +93,7 @@ func (l *memoryLedger) Find(filter model.AuditFilter, before uint64, limit int) 
 	return found, l.err
 }
 
-func (l *memoryLedger) Rows(after uint64, limit, _ int) ([]model.Written, error) {
+func (l *memoryLedger) AuditEvents(after uint64, limit, _ int) ([]model.Written, error) {
 	rows := l.archived()[after:]
 	return rows[:min(len(rows), cmp.Or(l.pageSize, limit))], l.err
 }
@@ -102,7 +102,7 @@ func (l *memoryLedger) Verify() (model.AuditReport, error) {
 	report := model.AuditReport{Findings: l.findings}
 	if rows := l.archived(); len(rows) > 0 {
 		last := rows[len(rows)-1]
-		report.Rows, report.First, report.Last, report.Hash = uint64(len(rows)), rows[0].Seq, last.Seq, last.Hash
+		report.Events, report.First, report.Last, report.Hash = uint64(len(rows)), rows[0].Seq, last.Seq, last.Hash
 	}
 	return report, l.err
 }
@@ -176,7 +176,7 @@ func TestAuditLog_PagesAreIndependentOfLedgerLag(t *testing.T) {
 		report, err := f.Audit.Verify(t.Context(), f.state())
 		require.NoError(t, err)
 		_, hash := f.state().AuditHead()
-		require.Equal(t, model.AuditReport{Rows: n + 6, First: 1, Last: n + 6, Hash: hash}, report)
+		require.Equal(t, model.AuditReport{Events: n + 6, First: 1, Last: n + 6, Hash: hash}, report)
 	}
 	check(plain)
 	for _, head := range []uint64{0, n + 2, n + 4, n + 6} {

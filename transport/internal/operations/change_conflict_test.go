@@ -23,8 +23,8 @@ func TestChangeConflict_NamesRemovedRule(t *testing.T) {
 	require.Len(t, warnings, 1)
 	require.Contains(t, warnings[0], "can no longer be applied")
 
-	apply := fsm.TransitionChange{ID: id, Move: fsm.ChangeActionApply}
-	_, err := f.Changes.Move(t.Context(), f.request(f.admin), operations.FindChange, apply)
+	apply := fsm.TransitionChange{ID: id, Action: fsm.ChangeActionApply}
+	_, err := f.Changes.Transition(t.Context(), f.request(f.admin), operations.FindChange, apply)
 	requireRejected(t, err, model.KindConflict, "which has been removed")
 	require.NotContains(t, err.Error(), `"variants"`)
 }

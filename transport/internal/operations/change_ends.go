@@ -81,7 +81,7 @@ func altersScheduledChange(cmd fsm.Command, scheduled *fsm.Change, setsGuard boo
 	case fsm.EditChange:
 		return true
 	case fsm.TransitionChange:
-		return c.Move == fsm.ChangeActionCancel || c.Move == fsm.ChangeActionSchedule && (c.At != scheduled.NotBefore || setsGuard)
+		return c.Action == fsm.ChangeActionCancel || c.Action == fsm.ChangeActionSchedule && (c.At != scheduled.NotBefore || setsGuard)
 	}
 	return false
 }
@@ -89,7 +89,7 @@ func altersScheduledChange(cmd fsm.Command, scheduled *fsm.Change, setsGuard boo
 // isApprover reports whether the actor of a proposal may approve a request, or could if the actor were not its author.
 func isApprover(state *fsm.State, p fsm.Proposal, policy model.Governance, env *fsm.Environment, id string) bool {
 	scope := model.Scope{Tenant: env.Tenant(), Environment: env.Key()}
-	command, err := fsm.EncodeCommand(fsm.TransitionChange{Scope: scope, ID: id, Move: fsm.ChangeActionApprove})
+	command, err := fsm.EncodeCommand(fsm.TransitionChange{Scope: scope, ID: id, Action: fsm.ChangeActionApprove})
 	if err == nil {
 		_, _, err = state.Simulate(&fsm.Proposal{RequestID: p.RequestID, Actor: p.Actor, Command: command})
 	}

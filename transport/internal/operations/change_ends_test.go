@@ -50,8 +50,8 @@ func TestProtectedEnd_OnlyAnApproverMayCancelRescheduleOrEditIt(t *testing.T) {
 			id, editor := f.scheduleApproved(2, c.command), f.caller("eve", model.RoleEditor)
 			dryRun := &hoistv1.WriteOptions{DryRun: true}
 			move := func(action fsm.ChangeAction, at int64) error {
-				_, err := f.Changes.Move(t.Context(), f.request(editor, dryRun), operations.FindChange,
-					fsm.TransitionChange{ID: id, Move: action, At: at})
+				_, err := f.Changes.Transition(t.Context(), f.request(editor, dryRun), operations.FindChange,
+					fsm.TransitionChange{ID: id, Action: action, At: at})
 				return err
 			}
 			_, editErr := f.Items.SetEnabled(t.Context(), f.request(editor, &hoistv1.WriteOptions{ChangeId: id, DryRun: true}),
@@ -81,8 +81,8 @@ func TestProtectedEnd_NotInUnprotectedEnvironmentOrForApproverOfAnotherGroup(t *
 
 	id := f.scheduleApproved(1, fsm.SetEnabled{Key: "sale"})
 	f.apply(fsm.SetPolicy{Scope: dev, Policy: model.Policy{Protected: new(true), Approvers: &[]string{"release"}}})
-	_, err := f.Changes.Move(t.Context(), f.request(f.caller("bob", model.RoleApprover)), operations.FindChange,
-		fsm.TransitionChange{ID: id, Move: fsm.ChangeActionCancel})
+	_, err := f.Changes.Transition(t.Context(), f.request(f.caller("bob", model.RoleApprover)), operations.FindChange,
+		fsm.TransitionChange{ID: id, Action: fsm.ChangeActionCancel})
 	requireRejected(t, err, model.KindDenied, "only an approver may")
 }
 
@@ -127,8 +127,8 @@ func TestProtectedEnd_AuthorMayCancelItOnlyAsApprover(t *testing.T) {
 			id := f.accepted(f.Items.PutFlag(t.Context(), f.request(author, startingIn("end", 1)), dev, flagServing(t, "sale", "off"))).
 				GetChangeId()
 			f.moveChange(f.admin, id, fsm.ChangeActionApprove)
-			_, err := f.Changes.Move(t.Context(), f.request(author), operations.FindChange,
-				fsm.TransitionChange{ID: id, Move: fsm.ChangeActionCancel})
+			_, err := f.Changes.Transition(t.Context(), f.request(author), operations.FindChange,
+				fsm.TransitionChange{ID: id, Action: fsm.ChangeActionCancel})
 			if role == model.RoleApprover {
 				require.NoError(t, err)
 			} else {

@@ -69,7 +69,7 @@ func addPlan(m *hoistv1.ChangedItem, env *fsm.Environment, c *fsm.Change, comman
 		addDetails(m, planSettingDetails(command.Template.Plan)...)
 		m.After, m.Steps = command.Template.Record(), wire.EncodeSteps(command.Template.Plan.ExpandedSteps())
 	case fsm.TransitionRollout:
-		markAction(m, actionRecord{Move: string(command.Move), Reason: command.Reason})
+		markAction(m, actionRecord{Move: string(command.Action), Reason: command.Reason})
 		if command.To != nil {
 			addDetails(m, detail(detailSetting, "%s keep the candidate, and no metric watches them any more", *command.To))
 		}
@@ -81,8 +81,8 @@ func addPlan(m *hoistv1.ChangedItem, env *fsm.Environment, c *fsm.Change, comman
 			m.After, m.Steps = planJSON(r.Plan()), wire.EncodeSteps(r.Steps())
 		}
 	case fsm.TransitionExperiment:
-		markAction(m, actionRecord{Move: string(command.Move), Variant: command.Variant, Reason: command.Reason})
-		if x, ok := env.Experiment(command.Key); ok && (command.Move == model.ExperimentStart || command.Move == model.ExperimentResume) {
+		markAction(m, actionRecord{Move: string(command.Action), Variant: command.Variant, Reason: command.Reason})
+		if x, ok := env.Experiment(command.Key); ok && (command.Action == model.ExperimentStart || command.Action == model.ExperimentResume) {
 			m.After = planJSON(&x.ExperimentPlan)
 			for _, line := range experimentPlanLines(&x.ExperimentPlan) {
 				addDetails(m, detail(detailSetting, "%s", line))
@@ -102,7 +102,7 @@ func planJSON(plan any) []byte {
 
 // rolloutPlanDetails summarizes what a plan rolls out, and how.
 func rolloutPlanDetails(p *model.Plan) []*hoistv1.ChangedDetail {
-	target := detail(detailTarget, "flag %s (%s) to variant %s", p.Flag, cmp.Or(p.Seat, model.TargetDefault), p.Target.Variant)
+	target := detail(detailTarget, "flag %s (%s) to variant %s", p.Flag, cmp.Or(p.Controls, model.TargetDefault), p.Target.Variant)
 	if p.Target.Value != nil {
 		target = detail(detailTarget, "config %s to value %s", p.Flag, p.Target.Value.AppendJSON(nil))
 	}

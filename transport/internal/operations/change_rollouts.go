@@ -26,7 +26,7 @@ func skippedRollouts(state *fsm.State, env *fsm.Environment, actor model.Actor, 
 	for i, c := range commands {
 		if start, ok := c.(fsm.StartRollout); ok && start.Plan != nil {
 			p := start.Plan
-			if record, ok := env.Flag(p.Flag); ok && p.Target.ServedBy(record.Flag(), cmp.Or(p.Seat, model.TargetDefault)) {
+			if record, ok := env.Flag(p.Flag); ok && p.Target.ServedBy(record.Flag(), cmp.Or(p.Controls, model.TargetDefault)) {
 				indexes = append(indexes, i)
 			}
 		}

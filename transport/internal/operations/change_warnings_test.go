@@ -229,7 +229,7 @@ func TestBlockedWarning_NamesScheduleThatRolloutBlocks(t *testing.T) {
 	t.Parallel()
 	f := newFixture(t)
 	f.putFlags(dev, flagServing(t, "pay", "off"))
-	f.apply(fsm.PutSchedule{Scope: dev, Schedule: &model.Schedule{Flag: "pay", Action: model.ActionValue, Variant: "on", Land: true,
+	f.apply(fsm.PutSchedule{Scope: dev, Schedule: &model.Schedule{Flag: "pay", Action: model.ActionValue, Variant: "on", Permanent: true,
 		Start: model.Instant(hoursAhead(1).UnixMilli())}})
 	out, err := f.Rollouts.Start(t.Context(), f.request(f.admin), &hoistv1.StartRolloutRequest{Plan: canaryDocument("pay")})
 	require.NoError(t, err)
@@ -253,11 +253,11 @@ func TestShipWarning_AppearsUntilRequestIsApplied(t *testing.T) {
 			_, warnings := f.Changes.Review(t.Context(), f.viewChange(id, nil))
 			return warnings.Strings()
 		}
-		start := f.openChangeOf(dev, fsm.TransitionExperiment{Scope: dev, Key: "button", Move: model.ExperimentStart})
+		start := f.openChangeOf(dev, fsm.TransitionExperiment{Scope: dev, Key: "button", Action: model.ExperimentStart})
 		requireLines(t, 0, review(start), "not safe to ship")
 		f.moveChange(f.admin, start, fsm.ChangeActionApply)
 
-		ship := fsm.TransitionExperiment{Scope: dev, Key: "button", Move: model.ExperimentShip, Variant: "on", Reason: "deadline"}
+		ship := fsm.TransitionExperiment{Scope: dev, Key: "button", Action: model.ExperimentShip, Variant: "on", Reason: "deadline"}
 		id, cancelled := f.openChangeOf(dev, ship), f.openChangeOf(dev, ship)
 		requireLines(t, count, review(id), warning)
 		requireLines(t, 0, f.moveChange(f.admin, cancelled, fsm.ChangeActionCancel).GetWarnings(), warning)

@@ -28,17 +28,17 @@ type Changes struct {
 	calendars Calendars
 }
 
-// Move performs an action on a change request or promotion. move needs no scope, because the ID identifies the environment. An approval
+// Transition performs an action on a change request or promotion. move needs no scope, because the ID identifies the environment. An approval
 // without a hash is bound to the diff and the effect that this server has now, so that an edit that commits first makes it fail. The
 // comment is also the default audit comment.
-func (changes Changes) Move(ctx context.Context, req Request, find ChangeFinder, move fsm.TransitionChange) (*hoistv1.Receipt, error) {
+func (changes Changes) Transition(ctx context.Context, req Request, find ChangeFinder, move fsm.TransitionChange) (*hoistv1.Receipt, error) {
 	req.setDefaultComment(move.Comment)
 	receipt, err := changes.write(ctx, req, computedCommand(func(state *fsm.State) (fsm.Command, error) {
 		env, change, err := find(state, req.Caller, move.ID)
 		if err != nil {
 			return nil, err
 		}
-		if move.Move == fsm.ChangeActionApprove && move.Hash == "" {
+		if move.Action == fsm.ChangeActionApprove && move.Hash == "" {
 			move.Hash = coverage.Of(state, env, change, time.Now()).ReviewHash()
 		}
 		move.Scope = req.Caller.Scope(env.Key())
@@ -47,7 +47,7 @@ func (changes Changes) Move(ctx context.Context, req Request, find ChangeFinder,
 	if err != nil {
 		return nil, err
 	}
-	if _, unknown := zone.Load(move.Zone); unknown != nil && move.Move == fsm.ChangeActionSchedule {
+	if _, unknown := zone.Load(move.Zone); unknown != nil && move.Action == fsm.ChangeActionSchedule {
 		addWarnings(receipt,
 			problem.New(problem.Ignored, "the scheduled time is absolute and does not depend on the time zone: %v", unknown))
 	}

@@ -28,8 +28,8 @@ func TestChangesMove_BindsApprovalToDiffThatServerHas(t *testing.T) {
 		f.apply(fsm.EditChange{Scope: staging, ID: id, Commands: []fsm.Command{fsm.PutFlag{Scope: staging, Flag: booleanFlag(t, "cart")}}})
 		return nil
 	}
-	_, err := f.Changes.Move(t.Context(), f.request(f.admin), operations.FindChange,
-		fsm.TransitionChange{ID: id, Move: fsm.ChangeActionApprove})
+	_, err := f.Changes.Transition(t.Context(), f.request(f.admin), operations.FindChange,
+		fsm.TransitionChange{ID: id, Action: fsm.ChangeActionApprove})
 	require.Error(t, err)
 	require.Empty(t, f.storedChange(id).Approvals)
 	f.node.beforePropose = nil
@@ -42,8 +42,8 @@ func TestChangesMove_WarnsOfUnknownTimeZone(t *testing.T) {
 	f := newFixture(t)
 	id := f.openChangeOf(dev, fsm.PutFlag{Scope: dev, Flag: booleanFlag(t, "pay")})
 	for zone, warnings := range map[string]int{"UTC": 0, "Europe/Nowhere": 1} {
-		move := fsm.TransitionChange{ID: id, Move: fsm.ChangeActionSchedule, At: hoursAhead(1).UnixMilli(), Zone: zone}
-		receipt := f.accepted(f.Changes.Move(t.Context(), f.request(f.admin), operations.FindChange, move))
+		move := fsm.TransitionChange{ID: id, Action: fsm.ChangeActionSchedule, At: hoursAhead(1).UnixMilli(), Zone: zone}
+		receipt := f.accepted(f.Changes.Transition(t.Context(), f.request(f.admin), operations.FindChange, move))
 		requireLines(t, warnings, receipt.GetWarnings(), "does not depend on the time zone")
 	}
 }
@@ -189,7 +189,7 @@ func TestChangedItems_DescribeEachCommand(t *testing.T) {
 			Start: model.Instant(hoursAhead(1).UnixMilli())}}, "ADDED", "disable"},
 		"added keys": {fsm.EditMembers{Scope: dev, Key: "beta", Add: []string{"user-2"}}, "MODIFIED", "adds user-2"},
 		"kill":       {fsm.Kill{Scope: dev, Key: "old", Reason: "incident"}, "MODIFIED", "kill"},
-		"experiment": {fsm.TransitionExperiment{Scope: dev, Key: "button", Move: model.ExperimentStart}, "MODIFIED",
+		"experiment": {fsm.TransitionExperiment{Scope: dev, Key: "button", Action: model.ExperimentStart}, "MODIFIED",
 			"flag button (default) split by targetingKey"},
 	} {
 		item := items(f.openChangeOf(dev, tc.command))[0]
@@ -205,7 +205,7 @@ func TestChangedItems_DescribeEachCommand(t *testing.T) {
 	requireLines(t, 1, items(start)[0].GetLines(), "flag pay (default) to variant on")
 	require.Equal(t, model.RolloutID("pay", f.moveChange(f.admin, start, fsm.ChangeActionApply).GetRevision()), items(start)[0].GetKey())
 
-	promote := f.openChangeOf(dev, fsm.TransitionRollout{Scope: dev, ID: running, Move: model.RolloutActionPromoteFull, Reason: "urgent"})
+	promote := f.openChangeOf(dev, fsm.TransitionRollout{Scope: dev, ID: running, Action: model.RolloutActionPromoteFull, Reason: "urgent"})
 	requireLines(t, 1, items(promote)[0].GetLines(), "last status of the rollout: ")
 	f.moveChange(f.admin, promote, fsm.ChangeActionCancel)
 	requireLines(t, 0, items(promote)[0].GetLines(), "last status of the rollout: ")
@@ -539,9 +539,9 @@ func TestChangeComment_KeepsLineBreaksWithoutWarning(t *testing.T) {
 	t.Parallel()
 	f := newFixture(t)
 	id := f.mustPut(dev, booleanFlag(t, "trial"), &writeOptions{ChangeTitle: "create"}).GetChangeId()
-	move := fsm.TransitionChange{ID: id, Move: fsm.ChangeActionComment, Comment: "first\nsecond"}
+	move := fsm.TransitionChange{ID: id, Action: fsm.ChangeActionComment, Comment: "first\nsecond"}
 	req := f.request(f.admin, &writeOptions{Comment: move.Comment})
-	receipt := f.accepted(f.Changes.Move(t.Context(), req, operations.FindChange, move))
+	receipt := f.accepted(f.Changes.Transition(t.Context(), req, operations.FindChange, move))
 	require.Empty(t, linesWith(receipt.GetWarnings(), "line breaks"))
 	require.Equal(t, move.Comment, f.storedChange(id).Events[1].Comment)
 }

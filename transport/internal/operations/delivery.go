@@ -138,7 +138,7 @@ func clientMessage(c clients.Client) *hoistv1.Client {
 	return &hoistv1.Client{
 		Name: c.Name(), State: c.State, Reason: c.Reason, Application: c.Application,
 		ApplicationVersion: c.ApplicationVersion, Instance: c.Instance,
-		Sdk: c.SDK, SdkVersion: c.SDKVersion, Protocol: c.Protocol, SchemaVersion: c.Form,
+		Sdk: c.SDK, SdkVersion: c.SDKVersion, Protocol: c.Protocol, SchemaVersion: c.SchemaVersion,
 		Via: c.Via, Address: c.Address, TokenName: c.TokenName, CountsRequests: c.CountsRequests,
 		Connections: c.Connections, Epoch: c.Epoch, Revision: c.Revision, LagMs: c.Lag.Milliseconds(), HeardMs: c.Heard.Milliseconds(),
 	}

@@ -19,8 +19,8 @@ type Ledger interface {
 	Head() (seq uint64, hash string)
 	// Find returns matching events older than before, newest first. A before of 0 starts at the newest event.
 	Find(filter model.AuditFilter, before uint64, limit int) ([]model.Written, error)
-	// Rows returns the events that follow after, in order, up to limit events or approximately bytes.
-	Rows(after uint64, limit, bytes int) ([]model.Written, error)
+	// AuditEvents returns the events that follow after, in order, up to limit events or approximately bytes.
+	AuditEvents(after uint64, limit, bytes int) ([]model.Written, error)
 	// Verify reads all events and checks the hash chain.
 	Verify() (model.AuditReport, error)
 }

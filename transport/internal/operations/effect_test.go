@@ -40,7 +40,7 @@ func TestPreviewDraft_StatesEffectOfValidDraft(t *testing.T) {
 	t.Parallel()
 	f := newFixture(t)
 	f.putFlags(dev, booleanFlag(t, "pay"))
-	f.served.Find(dev).People.Saw(evaluator.NewContext("user-1"))
+	f.served.Find(dev).RecentContexts.Saw(evaluator.NewContext("user-1"))
 	out, err := f.cfg.Previews.RunDraft(t.Context(), f.admin, dev, source.Draft{Flag: flagServing(t, "pay", "off")})
 	require.NoError(t, err)
 	require.EqualValues(t, 1, out.GetChanged())

@@ -78,8 +78,8 @@ func TestEndDates_CreatedAsSchedules(t *testing.T) {
 		f.apply(endSchedule(staging, "acme", 1))
 		id := f.promoteAll(dev, staging)
 		f.moveChange(f.caller("bob", model.RoleApprover), id, fsm.ChangeActionApprove)
-		schedule := fsm.TransitionChange{ID: id, Move: fsm.ChangeActionSchedule, At: enddate.Parse(dateIn(2))}
-		f.accepted(f.Changes.Move(t.Context(), f.request(f.admin), operations.FindChange, schedule))
+		schedule := fsm.TransitionChange{ID: id, Action: fsm.ChangeActionSchedule, At: enddate.Parse(dateIn(2))}
+		f.accepted(f.Changes.Transition(t.Context(), f.request(f.admin), operations.FindChange, schedule))
 	})
 	runWithFakeClock(t, "a request is applied after its date", func(t *testing.T, f *fixture) {
 		f.mustPut(dev, datedFlag(t, enddate.Dates{"acme": ""}))
@@ -96,8 +96,8 @@ func TestEndDates_CreatedAsSchedules(t *testing.T) {
 			f.apply(fsm.OpenChange{Scope: dev, Title: "end", Commands: []fsm.Command{endSchedule(dev, "acme", 3)}})
 			request := f.env(dev).Changes()[0]
 			f.mustPut(dev, datedFlag(t, keys.With(enddate.Dates{key: dateIn(1)})))
-			apply := fsm.TransitionChange{ID: request.ID, Move: fsm.ChangeActionApply}
-			_, err := f.Changes.Move(t.Context(), f.request(f.admin), operations.FindChange, apply)
+			apply := fsm.TransitionChange{ID: request.ID, Action: fsm.ChangeActionApply}
+			_, err := f.Changes.Transition(t.Context(), f.request(f.admin), operations.FindChange, apply)
 			require.Equal(t, key == "acme", err != nil, "%v", err)
 			require.False(t, f.willServeOn(dev, "trial", key, 1))
 			require.False(t, f.willServeOn(dev, "trial", "acme", 3))

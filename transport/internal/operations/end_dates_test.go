@@ -51,8 +51,8 @@ func TestEndDates_ExpiryBlocksNoRequest(t *testing.T) {
 			require.True(t, f.servesOn(staging, "trial", "acme"))
 			require.False(t, f.servesOn(staging, "trial", "customer-2"))
 			require.Equal(t, "Reports", f.storedFlag(staging, "trial").Description)
-			apply := fsm.TransitionChange{ID: conflicting, Move: fsm.ChangeActionApply}
-			_, err := f.Changes.Move(t.Context(), f.request(f.admin), operations.FindChange, apply)
+			apply := fsm.TransitionChange{ID: conflicting, Action: fsm.ChangeActionApply}
+			_, err := f.Changes.Transition(t.Context(), f.request(f.admin), operations.FindChange, apply)
 			requireRejected(t, err, model.KindConflict, "description")
 		})
 		runWithFakeClock(t, fmt.Sprint("promotion after ", count), func(t *testing.T, f *fixture) {
@@ -74,8 +74,8 @@ func TestEndDates_ExpiryBlocksNoRequest(t *testing.T) {
 		}
 		same, other := add("customer-1"), add("acme")
 		f.passHours(len(trials))
-		apply := fsm.TransitionChange{ID: same, Move: fsm.ChangeActionApply}
-		_, err := f.Changes.Move(t.Context(), f.request(f.admin), operations.FindChange, apply)
+		apply := fsm.TransitionChange{ID: same, Action: fsm.ChangeActionApply}
+		_, err := f.Changes.Transition(t.Context(), f.request(f.admin), operations.FindChange, apply)
 		requireRejected(t, err, model.KindConflict, "trials")
 		f.moveChange(f.admin, other, fsm.ChangeActionApply)
 	})
@@ -182,7 +182,7 @@ func TestEndDates_Writes(t *testing.T) {
 		files := manifestOfFlags(datedFlag(t, hourlyTrials(30).With(enddate.Dates{"acme": ""})))
 		f.mustApplyFiles(dev, files)
 		start := model.Instant(enddate.Parse(dateIn(1)))
-		disable := &model.Schedule{Flag: "trial", Action: model.ActionDisable, Start: start, Land: true}
+		disable := &model.Schedule{Flag: "trial", Action: model.ActionDisable, Start: start, Permanent: true}
 		f.apply(fsm.PutSchedule{Scope: dev, Schedule: disable})
 		f.passHours(30)
 		f.reloadSnapshot()

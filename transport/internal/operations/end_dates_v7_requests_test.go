@@ -37,7 +37,7 @@ func (f upgradeFixture) applyUnchecked(c fsm.Command) {
 }
 
 func (f upgradeFixture) tryAction(action fsm.TransitionChange) error {
-	_, err := f.Changes.Move(f.t.Context(), f.request(f.admin), operations.FindChange, action)
+	_, err := f.Changes.Transition(f.t.Context(), f.request(f.admin), operations.FindChange, action)
 	return err
 }
 
@@ -69,11 +69,11 @@ func TestEndDates_OldRequestMakesNoTrialPermanent(t *testing.T) {
 			return f.applyRequest()
 		},
 		"scheduled": func(f upgradeFixture, id string) error {
-			f.applyUnchecked(fsm.TransitionChange{Scope: dev, ID: id, Move: fsm.ChangeActionSchedule, At: enddate.Parse(dateIn(1))})
+			f.applyUnchecked(fsm.TransitionChange{Scope: dev, ID: id, Action: fsm.ChangeActionSchedule, At: enddate.Parse(dateIn(1))})
 			f.upgrade()
 			blockers := f.state().Blockers(f.env(dev), f.storedChange(id), f.admin.Actor)
 			f.passHours(1)
-			f.applyAsSystem(fsm.TransitionChange{Scope: dev, ID: id, Move: fsm.ChangeActionDue})
+			f.applyAsSystem(fsm.TransitionChange{Scope: dev, ID: id, Action: fsm.ChangeActionDue})
 			require.False(f.t, f.storedChange(id).Open())
 			require.Equal(f.t, len(blockers) == 0, f.storedChange(id).Status == fsm.ChangeApplied)
 			cause := wire.EncodeChange(f.env(dev), f.storedChange(id), false).GetCause()
@@ -164,7 +164,7 @@ func TestEndDates_PromotionsOfVersion7(t *testing.T) {
 		f.mustPut(staging, excludingFlag(t, enddate.Dates{"acme": ""}))
 		f.apply(endSchedule(dev, "acme", 1))
 		f.upgrade()
-		err := f.tryAction(fsm.TransitionChange{ID: f.promoteAll(dev, staging), Move: fsm.ChangeActionApply})
+		err := f.tryAction(fsm.TransitionChange{ID: f.promoteAll(dev, staging), Action: fsm.ChangeActionApply})
 		require.NoError(t, err)
 		f.passHours(1)
 		require.False(t, f.servesOn(staging, "trial", "acme"))
@@ -191,7 +191,7 @@ func TestEndDates_PromotionsOfVersion7(t *testing.T) {
 			f.moveChange(f.admin, id, fsm.ChangeActionApply)
 			f.passHours(1)
 			f.upgrade()
-			err := f.tryAction(fsm.TransitionChange{ID: id, Move: fsm.ChangeActionRollback})
+			err := f.tryAction(fsm.TransitionChange{ID: id, Action: fsm.ChangeActionRollback})
 			require.NoError(t, err)
 			f.passHours(1)
 			require.False(t, f.servesOn(staging, "trial", "hooli"))

@@ -70,7 +70,7 @@ func (f upgradeFixture) revert(options *writeOptions) []string {
 }
 
 func (f upgradeFixture) applyRequest() error {
-	return f.tryAction(fsm.TransitionChange{ID: f.env(dev).Changes()[0].ID, Move: fsm.ChangeActionApply})
+	return f.tryAction(fsm.TransitionChange{ID: f.env(dev).Changes()[0].ID, Action: fsm.ChangeActionApply})
 }
 
 func TestEndDates_UndoKeepsDatesOfVersion7(t *testing.T) {

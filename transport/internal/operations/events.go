@@ -17,8 +17,8 @@ import (
 
 // EventRecorder checks batches of exposures and outcomes, and passes them on. Servers and edges have one.
 type EventRecorder struct {
-	Places *source.ServedEnvironments
-	Events Events // nil: events are rejected
+	ServedEnvironments *source.ServedEnvironments
+	Events             Events // nil: events are rejected
 }
 
 // MaxEvents is the maximum number of events in a batch.
@@ -67,7 +67,7 @@ func (er EventRecorder) Record(
 // dropHiddenExposures removes the exposures of flags that a client token or a scoped token cannot see, so that it cannot affect their
 // experiments.
 func (er EventRecorder) dropHiddenExposures(view source.View, scope model.Scope, r *hoistv1.RecordEventsRequest) (hidden int, err error) {
-	place, err := er.Places.For(scope, view.Filter)
+	place, err := er.ServedEnvironments.For(scope, view.Filter)
 	if err != nil {
 		return 0, err
 	}

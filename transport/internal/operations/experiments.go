@@ -29,17 +29,17 @@ func (e Experiments) Put(ctx context.Context, req Request, scope model.Scope, pl
 	return receipt, nil
 }
 
-// Move performs an action: start, pause, resume, ship, keep or archive. fsm checks that the current state permits it. With enable, a start
+// Transition performs an action: start, pause, resume, ship, keep or archive. fsm checks that the current state permits it. With enable, a start
 // first enables the flag if it is disabled.
-func (e Experiments) Move(ctx context.Context, req Request, c fsm.TransitionExperiment, enable bool) (*hoistv1.Receipt, error) {
+func (e Experiments) Transition(ctx context.Context, req Request, c fsm.TransitionExperiment, enable bool) (*hoistv1.Receipt, error) {
 	const code = "experiment.enable"
 	denied := req.Caller.May(auth.Permission{Verb: c.Verb()}, c.Environment)
 	// The change request to which a start is added may enable the flag itself.
-	if !enable && (c.Move != model.ExperimentStart || denied != nil || req.Options.GetChangeId() != "") {
+	if !enable && (c.Action != model.ExperimentStart || denied != nil || req.Options.GetChangeId() != "") {
 		return e.write(ctx, req, fixedCommand(c))
 	}
 	return e.write(ctx, req, computedCommand(func(state *fsm.State) (fsm.Command, error) {
-		if c.Move != model.ExperimentStart {
+		if c.Action != model.ExperimentStart {
 			return nil, FieldProblem("/enable", code, "only the action start enables the flag")
 		}
 		if denied != nil { // errors reveal the flag

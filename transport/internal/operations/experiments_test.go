@@ -49,8 +49,8 @@ func TestExperiments_AfterAndList(t *testing.T) {
 	f.apply(fsm.PutExperiment{Scope: dev, Plan: salesExperimentPlan("b")})
 	put, err := f.Experiments.Put(t.Context(), f.request(f.admin), dev, salesExperimentPlan("a"))
 	require.NoError(t, err)
-	started, err := f.Experiments.Move(t.Context(), f.request(f.admin),
-		fsm.TransitionExperiment{Scope: dev, Key: "a", Move: model.ExperimentStart}, false)
+	started, err := f.Experiments.Transition(t.Context(), f.request(f.admin),
+		fsm.TransitionExperiment{Scope: dev, Key: "a", Action: model.ExperimentStart}, false)
 	require.NoError(t, err)
 	after := func(scope model.Scope, receipt *hoistv1.Receipt) *model.Experiment {
 		_, _, x := f.Experiments.After(scope, "a", receipt)
@@ -88,7 +88,7 @@ func TestExperiments_ResultsReportThatNoUserCanEnter(t *testing.T) {
 		return server.Experiments.Results(f.state(), f.env(dev), x, false)
 	}
 	require.Equal(t, "no result yet", results(f).GetWords(), "a draft")
-	f.apply(fsm.TransitionExperiment{Scope: dev, Key: "a", Move: model.ExperimentStart})
+	f.apply(fsm.TransitionExperiment{Scope: dev, Key: "a", Action: model.ExperimentStart})
 	require.Empty(t, results(f).GetNotes())
 
 	hidden := booleanFlag(t, "a")
@@ -161,8 +161,8 @@ func TestExperimentMove_EnablesFlagOnlyToStartDraft(t *testing.T) {
 	f.putButtonExperiment(dev)
 	f.apply(fsm.SetEnabled{Scope: dev, Key: "button"})
 	move := func(caller auth.Caller, key string, action model.ExperimentAction, enable bool) (*hoistv1.Receipt, error) {
-		c := fsm.TransitionExperiment{Scope: dev, Key: key, Move: action, Reason: "planned\nlaunch"}
-		return f.Experiments.Move(t.Context(), f.request(caller), c, enable)
+		c := fsm.TransitionExperiment{Scope: dev, Key: key, Action: action, Reason: "planned\nlaunch"}
+		return f.Experiments.Transition(t.Context(), f.request(caller), c, enable)
 	}
 	_, err := move(f.admin, "button", model.ExperimentStart, false)
 	require.ErrorContains(t, err, "disabled")
@@ -192,13 +192,13 @@ func TestExperimentMove_ExplainsFlagThatOnlyScheduleEnables(t *testing.T) {
 	f.apply(salesMetricCommand())
 	f.apply(fsm.PutExperiment{Scope: dev, Plan: salesExperimentPlan("checkout")})
 	id := runScheduleNow(f, operations.ScheduleRequest{Action: "ENABLE"})
-	start := fsm.TransitionExperiment{Scope: dev, Key: "checkout", Move: model.ExperimentStart}
-	_, err := f.Experiments.Move(t.Context(), f.request(f.admin), start, false)
+	start := fsm.TransitionExperiment{Scope: dev, Key: "checkout", Action: model.ExperimentStart}
+	_, err := f.Experiments.Transition(t.Context(), f.request(f.admin), start, false)
 	requireRejected(t, err, model.KindConflict,
 		"flag checkout is enabled only by schedule "+id+"; to keep what users get, first run: hoist flag enable checkout -e dev")
 
 	for _, enable := range []bool{false, true} {
-		_, err = f.Experiments.Move(t.Context(), f.request(f.editorOf("staging")), start, enable)
+		_, err = f.Experiments.Transition(t.Context(), f.request(f.editorOf("staging")), start, enable)
 		requireRejected(t, err, model.KindDenied, start.Verb())
 	}
 }

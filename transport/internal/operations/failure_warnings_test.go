@@ -30,7 +30,7 @@ func TestFailureWarning_NamesRolloutThatWasRolledBack(t *testing.T) {
 			id := startRolloutFromPlan(f, f.admin, editedCheckoutPlan(`"variant":"on"`, c.target))
 			r, _ := f.env(dev).Rollout(id)
 			rollback, err := fsm.EncodeCommand(
-				fsm.TransitionRollout{Scope: dev, ID: id, Seq: r.Seq + 1, Move: model.RolloutActionRollback, Reason: "errors rose"})
+				fsm.TransitionRollout{Scope: dev, ID: id, Seq: r.Seq + 1, Action: model.RolloutActionRollback, Reason: "errors rose"})
 			require.NoError(t, err)
 			_, err = f.node.commit(t.Context(), &fsm.Proposal{Actor: model.Actor{Kind: model.ActorSystem}, ControllerTerm: 1,
 				ExpectedRevision: new(r.Revision), Command: rollback})

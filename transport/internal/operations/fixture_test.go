@@ -88,7 +88,7 @@ func newFixtureAtVersion(t *testing.T, version int, edits ...func(*operations.Co
 		func(tenant string) []*fsm.Token { return store.State().Tokens(tenant) }, func(model.Scope, uint64) {},
 		func(model.Scope, *fsm.Token, string) bool { return false })
 	cfg.Usage = usage.Open(usage.Config{State: store.State, Peers: cluster, Roster: roster, Logger: cfg.Logger})
-	f.served.Usage, cfg.Events.Places = cfg.Usage, f.served
+	f.served.Usage, cfg.Events.ServedEnvironments = cfg.Usage, f.served
 	cfg.Previews = operations.NewPreviewer(f.served, cluster, make(operations.Semaphore, 1))
 	f.cfg, f.Operations = cfg, operations.New(cfg)
 	f.admin = f.callerWithGrant(model.Grant{Owner: "admin", Role: model.RoleAdmin, Everywhere: true})

@@ -223,8 +223,8 @@ func TestManifestApply_KeepsShippedVariant(t *testing.T) {
 	f.putButtonExperiment(dev)
 	files := manifestOfFlags(flagServing(t, "button", "off"))
 	f.mustApplyFiles(dev, files)
-	f.apply(fsm.TransitionExperiment{Scope: dev, Key: "button", Move: model.ExperimentStart})
-	f.apply(fsm.TransitionExperiment{Scope: dev, Key: "button", Move: model.ExperimentShip, Variant: "on", Reason: "it won"})
+	f.apply(fsm.TransitionExperiment{Scope: dev, Key: "button", Action: model.ExperimentStart})
+	f.apply(fsm.TransitionExperiment{Scope: dev, Key: "button", Action: model.ExperimentShip, Variant: "on", Reason: "it won"})
 	warnings := manifestWarningLines(f.mustApplyFiles(dev, files).GetWarnings())
 	requireLines(t, 1, warnings, "kept: flag button serves on since experiment button was shipped")
 	require.Equal(t, "on", f.storedFlag(dev, "button").Default.Variant)
@@ -235,7 +235,7 @@ func TestManifestApply_KeepsVariantOfCompletedRollout(t *testing.T) {
 	f := newFixture(t)
 	f.mustApplyFiles(dev, manifestOfFlags(checkoutFlagWith(t, checkoutServingOff)))
 	id := startRolloutFromPlan(f, f.admin, checkoutPlan)
-	f.apply(fsm.TransitionRollout{Scope: dev, ID: id, Move: model.RolloutActionPromoteFull, Reason: "done"})
+	f.apply(fsm.TransitionRollout{Scope: dev, ID: id, Action: model.RolloutActionPromoteFull, Reason: "done"})
 	apply := func(fields string) []string {
 		return manifestWarningLines(f.mustApplyFiles(dev, manifestOfFlags(checkoutFlagWith(t, fields))).GetWarnings())
 	}

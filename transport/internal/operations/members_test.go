@@ -195,7 +195,7 @@ func TestOffboard_ReportsWorkOfUser(t *testing.T) {
 	startRolloutFromPlan(f, leaver, checkoutPlan)
 	write(fsm.PutExperiment{Scope: dev, Plan: salesExperimentPlan("drafted")})
 	write(fsm.PutExperiment{Scope: dev, Plan: salesExperimentPlan("tested")})
-	write(fsm.TransitionExperiment{Scope: dev, Key: "tested", Move: model.ExperimentStart})
+	write(fsm.TransitionExperiment{Scope: dev, Key: "tested", Action: model.ExperimentStart})
 	write(standardRolloutTemplate(t))
 	write(fsm.PutRoute{Scope: dev, Plan: &model.RoutePlan{Key: "api", Flag: "drafted", User: "X-User",
 		Targets: []model.RouteTarget{{Variant: "off", Target: "v1"}, {Variant: "on", Target: "v2"}}}})
@@ -219,7 +219,7 @@ func TestOffboard_ReportsWorkOfUser(t *testing.T) {
 	write(change("own"))
 	id := changeOpenedAt(f, production, f.applyAs(f.admin.Actor, change("approved")).Revision)
 	approved, _ := f.env(production).Change(id)
-	write(fsm.TransitionChange{Scope: production, ID: approved.ID, Hash: approved.Hash, Move: fsm.ChangeActionApprove})
+	write(fsm.TransitionChange{Scope: production, ID: approved.ID, Hash: approved.Hash, Action: fsm.ChangeActionApprove})
 
 	f.putFlags(dev, booleanFlag(t, "gated"))
 	gated := startRolloutFromPlan(
@@ -228,7 +228,7 @@ func TestOffboard_ReportsWorkOfUser(t *testing.T) {
 		editedCheckoutPlan("launch", "gated", "checkout", "gated", `"on"`, `"off"`, `{"setWeight":10}`,
 			`{"approval":{"count":2}},{"setWeight":10}`),
 	)
-	write(fsm.TransitionRollout{Scope: dev, ID: gated, Move: model.RolloutActionApprove})
+	write(fsm.TransitionRollout{Scope: dev, ID: gated, Action: model.RolloutActionApprove})
 
 	report := offboardMember(f, f.admin, "leaver", nil)
 	require.ElementsMatch(t, []string{"rollout checkout", "experiment tested", "template standard", "route drafted", "freeze incident",

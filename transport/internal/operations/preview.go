@@ -50,7 +50,7 @@ func (p Previewer) withContexts(
 		return nil, err
 	}
 	_, at := p.places.Snapshot(place)
-	if place.People == nil {
+	if place.RecentContexts == nil {
 		return &hoistv1.PreviewResponse{Off: true, Position: PositionMessage(at)}, nil
 	}
 	out, err := report(ctx, impact.GatherContexts(ctx, p.peers, scope))

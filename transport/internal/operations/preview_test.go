@@ -30,7 +30,7 @@ func TestPreviewValues_HideRareValuesFromEditor(t *testing.T) {
 	t.Parallel()
 	f := newFixture(t)
 	for i, country := range append(slices.Repeat([]string{"DE"}, 10), slices.Repeat([]string{"IS"}, 9)...) {
-		f.served.Find(dev).People.Saw(
+		f.served.Find(dev).RecentContexts.Saw(
 			evaluator.NewContext(fmt.Sprint("user-", i), evaluator.Attribute{Name: "country", Value: evaluator.String(country)}))
 	}
 	values := func(caller auth.Caller) []string {
@@ -47,14 +47,14 @@ func TestPreviewChange_CoversFlagsThatUseEditedSegment(t *testing.T) {
 	f := newFixture(t)
 	f.putSharedSegment(dev)
 	id := f.openChangeOf(dev, fsm.EditMembers{Scope: dev, Key: "beta", Add: []string{"user-2"}})
-	f.served.Find(dev).People.Saw(evaluator.NewContext("user-2"))
+	f.served.Find(dev).RecentContexts.Saw(evaluator.NewContext("user-2"))
 	out, err := f.Changes.Impact(t.Context(), f.state(), f.admin, operations.FindChange, id)
 	require.NoError(t, err)
 	require.False(t, out.GetOff())
 	require.EqualValues(t, 1, out.GetChanged())
 	require.Equal(t, "pay", out.GetEffect().GetFlags()[0].GetKey())
 
-	f.served.Find(dev).People = nil // as on a server that keeps no contexts
+	f.served.Find(dev).RecentContexts = nil // as on a server that keeps no contexts
 	out, err = f.Changes.Impact(t.Context(), f.state(), f.admin, operations.FindChange, id)
 	require.NoError(t, err)
 	require.True(t, out.GetOff())

@@ -19,7 +19,7 @@ func TestPriority_OfCommands(t *testing.T) {
 	disableInFile := fsm.PutFlag{Scope: dev, Flag: checkoutFlagWith(t, `"enabled":false,"off":"off","default":{"variant":"off"}`)}
 	disabling, editing := f.openChangeOf(dev, disable), f.openChangeOf(dev, edit)
 	change := func(id string, action fsm.ChangeAction) fsm.Command {
-		return fsm.TransitionChange{Scope: dev, ID: id, Move: action}
+		return fsm.TransitionChange{Scope: dev, ID: id, Action: action}
 	}
 	measured := func(verdict model.Verdict) fsm.Command {
 		metrics := []model.MetricMeasured{{Measurement: model.Measurement{Verdict: verdict}}}
@@ -35,8 +35,8 @@ func TestPriority_OfCommands(t *testing.T) {
 			"request to disable":       fsm.OpenChange{Scope: dev, Commands: []fsm.Command{disable}},
 			"approval of that request": change(disabling, fsm.ChangeActionApprove),
 			"scheduled disable":        change(disabling, fsm.ChangeActionDue),
-			"abort":                    fsm.TransitionRollout{Scope: dev, Move: model.RolloutActionAbort},
-			"automatic rollback":       fsm.TransitionRollout{Scope: dev, Move: model.RolloutActionRollback, Rule: "D2"},
+			"abort":                    fsm.TransitionRollout{Scope: dev, Action: model.RolloutActionAbort},
+			"automatic rollback":       fsm.TransitionRollout{Scope: dev, Action: model.RolloutActionRollback, Rule: "D2"},
 			"automatic revert":         fsm.EndGuard{Scope: dev},
 			"failed measurement":       measured(model.VerdictFailed),
 			"outcomes of a rollout":    fsm.RecordOutcomes{Scope: dev, Rollout: "r"},
@@ -46,7 +46,7 @@ func TestPriority_OfCommands(t *testing.T) {
 		priority.Supporting: {
 			"sign-in":               fsm.SignIn{},
 			"measurement":           measured(model.VerdictSuccessful),
-			"automatic advance":     fsm.TransitionRollout{Scope: dev, Move: model.RolloutActionAdvance, Rule: "D11"},
+			"automatic advance":     fsm.TransitionRollout{Scope: dev, Action: model.RolloutActionAdvance, Rule: "D11"},
 			"schedule":              fsm.AdvanceSchedule{Scope: dev},
 			"experiment's outcomes": fsm.RecordOutcomes{Scope: dev, Experiment: "x"},
 			"scheduled edit":        change(editing, fsm.ChangeActionDue),
@@ -58,7 +58,7 @@ func TestPriority_OfCommands(t *testing.T) {
 			"kill with an edit":        fsm.Batch{Scope: dev, Commands: []fsm.Command{kill, edit}},
 			"approval of an edit":      change(editing, fsm.ChangeActionApprove),
 			"cancellation of disable":  change(disabling, fsm.ChangeActionCancel),
-			"promotion of a rollout":   fsm.TransitionRollout{Scope: dev, Move: model.RolloutActionPromote},
+			"promotion of a rollout":   fsm.TransitionRollout{Scope: dev, Action: model.RolloutActionPromote},
 			"revert that a user wants": fsm.Restore{Scope: dev, Object: model.ObjectFlag, Key: "checkout"},
 			"cancellation of a guard":  fsm.EndGuard{Scope: dev, Cancel: true},
 		},
@@ -72,7 +72,7 @@ func TestPriority_OfCommands(t *testing.T) {
 		}
 	}
 	for id, level := range map[string]priority.Level{editing: priority.Stopping, disabling: priority.Ordinary} {
-		f.apply(fsm.TransitionChange{Scope: dev, ID: id, Move: fsm.ChangeActionSchedule, At: time.Now().Add(time.Hour).UnixMilli()})
+		f.apply(fsm.TransitionChange{Scope: dev, ID: id, Action: fsm.ChangeActionSchedule, At: time.Now().Add(time.Hour).UnixMilli()})
 		require.Equal(t, level, priority.Of(f.state(), change(id, fsm.ChangeActionCancel)), "only the cancellation of a release stops one")
 	}
 	f.apply(kill)
@@ -88,7 +88,7 @@ func TestPriority_OfWritesThatStopLaunches(t *testing.T) {
 	launch := []fsm.Command{fsm.PutFlag{Scope: dev, Flag: booleanFlag(t, "planned")}}
 	id, at := f.openChangeOf(dev, launch...), hoursAhead(2).UnixMilli()
 	change := func(action fsm.ChangeAction, at int64) fsm.Command {
-		return fsm.TransitionChange{Scope: dev, ID: id, Move: action, At: at}
+		return fsm.TransitionChange{Scope: dev, ID: id, Action: action, At: at}
 	}
 	ramp := func(at int64) fsm.Command {
 		return fsm.PutSchedule{Scope: dev, Schedule: &model.Schedule{Flag: "ramp", Variant: "on", Base: "off", Salt: "s",

@@ -41,7 +41,7 @@ func (rollouts Rollouts) Get(scope model.Scope, id string) (*hoistv1.Rollout, er
 	remaining := effect.RemainingUsers(env, r)
 	m.Outcome, m.KillCommand, m.EditCommand = sentence.Outcome(r, remaining.Text), remaining.KillCommand, remaining.EditCommand
 	m.RemainingWeight = sentence.PercentOfWeight(effect.RemainingWeight(env, r))
-	if record, ok := env.Flag(r.Flag); ok && r.Phase == model.PhaseCompleted && !r.Plan().Target.ServedBy(record.Flag(), r.Seat) {
+	if record, ok := env.Flag(r.Flag); ok && r.Phase == model.PhaseCompleted && !r.Plan().Target.ServedBy(record.Flag(), r.Controls) {
 		m.Summary = "The rollout completed, but a later write has changed what " + r.Flag + " serves."
 	}
 	return m, nil
@@ -87,12 +87,12 @@ func (rollouts Rollouts) List(caller auth.Caller, r *hoistv1.ListRolloutsRequest
 // MovePartialAbort is an abort with a percentage.
 const MovePartialAbort = "abort-to"
 
-// Move performs an operator action such as pause, promote or abort. fsm checks that the current phase permits it. The reason is also the
+// Transition performs an operator action such as pause, promote or abort. fsm checks that the current phase permits it. The reason is also the
 // default comment.
-func (rollouts Rollouts) Move(ctx context.Context, req Request, r *hoistv1.MoveRolloutRequest) (*hoistv1.MoveRolloutResponse, error) {
+func (rollouts Rollouts) Transition(ctx context.Context, req Request, r *hoistv1.MoveRolloutRequest) (*hoistv1.MoveRolloutResponse, error) {
 	req.setDefaultComment(r.GetReason())
 	scope := req.Caller.Scope(r.GetEnvironment())
-	c := fsm.TransitionRollout{Scope: scope, ID: r.GetId(), Move: model.RolloutAction(r.GetMove()), Reason: r.GetReason()}
+	c := fsm.TransitionRollout{Scope: scope, ID: r.GetId(), Action: model.RolloutAction(r.GetMove()), Reason: r.GetReason()}
 	if r.GetMove() == MovePartialAbort || r.GetTo() != 0 {
 		c.To = new(model.Percent)
 		if err := c.To.UnmarshalJSON(strconv.AppendFloat(nil, r.GetTo(), 'f', -1, 64)); err != nil {
@@ -100,7 +100,7 @@ func (rollouts Rollouts) Move(ctx context.Context, req Request, r *hoistv1.MoveR
 		}
 	}
 	if r.GetMove() == MovePartialAbort {
-		c.Move = model.RolloutActionAbort
+		c.Action = model.RolloutActionAbort
 	}
 	receipt, err := rollouts.write(ctx, req, fixedCommand(c))
 	if err != nil {

@@ -42,7 +42,7 @@ func TestKillAll_NamesExperimentAndPromotionThatContinue(t *testing.T) {
 	f.putFlags(dev, booleanFlag(t, "holdout"))
 	f.apply(salesMetricCommand())
 	f.apply(fsm.PutExperiment{Scope: dev, Plan: salesExperimentPlan("holdout")})
-	f.apply(fsm.TransitionExperiment{Scope: dev, Key: "holdout", Move: model.ExperimentStart})
+	f.apply(fsm.TransitionExperiment{Scope: dev, Key: "holdout", Action: model.ExperimentStart})
 	f.putFlags(staging, booleanFlag(t, "holdout"), booleanFlag(t, "pay"))
 	f.apply(fsm.SetPolicy{Scope: dev, Policy: model.Policy{AllowFrom: &[]string{"staging"}}})
 	id := f.promoteAll(staging, dev)

@@ -201,7 +201,7 @@ func (rollouts Rollouts) uncheckedWarnings(ctx context.Context, scope model.Scop
 // lastCompletion returns the other rollout that last completed on the default or rule of r, or nil.
 func lastCompletion(env *fsm.Environment, r *model.Rollout) (last *model.Rollout) {
 	for _, other := range env.Rollouts() {
-		isEarlier := other.ID != r.ID && other.Flag == r.Flag && other.Seat == r.Seat && other.Phase == model.PhaseCompleted
+		isEarlier := other.ID != r.ID && other.Flag == r.Flag && other.Controls == r.Controls && other.Phase == model.PhaseCompleted
 		if isEarlier && (last == nil || other.Revision > last.Revision) {
 			last = other
 		}
@@ -213,7 +213,7 @@ func lastCompletion(env *fsm.Environment, r *model.Rollout) (last *model.Rollout
 func supersededBy(env *fsm.Environment, r *model.Rollout) *model.Rollout {
 	for _, other := range env.Rollouts() {
 		isReplaced := other.Phase.Live() || other.Phase == model.PhaseSuperseded && other.Revision == r.Revision
-		if isReplaced && other.ID != r.ID && other.Flag == r.Flag && other.Seat == r.Seat && other.Plan().Target.Equal(r.Plan().Target) {
+		if isReplaced && other.ID != r.ID && other.Flag == r.Flag && other.Controls == r.Controls && other.Plan().Target.Equal(r.Plan().Target) {
 			return other
 		}
 	}

@@ -57,7 +57,7 @@ func (rollouts Rollouts) chooseChecks(ctx context.Context, env *fsm.Environment,
 		return builtinplan.OnlyRequests
 	}
 	for _, r := range env.LiveRollouts() { // a repeated start follows its rollout, whatever has been deployed since
-		if r.Flag == s.Flag && r.Phase.Live() && r.Seat == cmp.Or(s.Controls, model.TargetDefault) && !opts.Supersede {
+		if r.Flag == s.Flag && r.Phase.Live() && r.Controls == cmp.Or(s.Controls, model.TargetDefault) && !opts.Supersede {
 			options, _ := builtinplan.OptionsOf(r)
 			return options.Checks
 		}

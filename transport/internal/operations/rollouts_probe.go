@@ -103,7 +103,7 @@ func (rollouts Rollouts) trialRollout(
 	if planned == nil {
 		return nil, &model.Error{Kind: model.KindState, Detail: "the target is already served"}
 	}
-	r := model.NewRollout(c.Plan, planned.Seat, planned.Stable)
+	r := model.NewRollout(c.Plan, planned.Controls, planned.Stable)
 	r.ID, r.Attempt = planned.ID, planned.Attempt
 	r.Weight, _ = weightRange(planned)
 	return r, nil

@@ -68,7 +68,7 @@ func (s *rolloutStart) enabling(state *fsm.State, caller auth.Caller) (fsm.Comma
 	if err != nil {
 		return nil, err
 	}
-	s.flagEnabling, err = enableFlag(state, env, s.Plan.Flag, s.Plan.Seat, code)
+	s.flagEnabling, err = enableFlag(state, env, s.Plan.Flag, s.Plan.Controls, code)
 	if err != nil {
 		return nil, err
 	}

@@ -166,7 +166,7 @@ func TestRolloutStart_OmitsRolloutThatDidNotStart(t *testing.T) {
 	require.NotEmpty(t, out.GetReceipt().GetChangeId())
 	require.Nil(t, out.GetRollout())
 
-	f.apply(fsm.TransitionRollout{Scope: dev, ID: startCheckoutRollout(f), Move: model.RolloutActionPromoteFull, Reason: "done"})
+	f.apply(fsm.TransitionRollout{Scope: dev, ID: startCheckoutRollout(f), Action: model.RolloutActionPromoteFull, Reason: "done"})
 	require.Empty(t, startRolloutFromPlan(f, f.admin, checkoutPlan), "the flag serves the candidate")
 }
 

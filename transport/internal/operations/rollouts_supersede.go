@@ -17,7 +17,7 @@ import (
 // continues reports whether a rollout has the flag, and the candidate and the rule as far as the start names them.
 func (s TemplateStart) continues(r *model.Rollout) bool {
 	target := r.Plan().Target
-	return r.Flag == s.Flag && cmp.Or(s.Controls, r.Seat) == r.Seat &&
+	return r.Flag == s.Flag && cmp.Or(s.Controls, r.Controls) == r.Controls &&
 		(s.Variant == "" && s.Value == nil || target.Equal(model.PlanTarget{Variant: s.Variant, Value: s.Value}))
 }
 
@@ -27,12 +27,12 @@ func (s TemplateStart) supersededRollout(env *fsm.Environment) (*model.Rollout, 
 	if s.Template != "" || len(found) == 0 {
 		return nil, nil
 	}
-	if at := slices.IndexFunc(found, func(r *model.Rollout) bool { return r.Seat == model.TargetDefault }); at >= 0 {
+	if at := slices.IndexFunc(found, func(r *model.Rollout) bool { return r.Controls == model.TargetDefault }); at >= 0 {
 		return found[at], nil
 	}
 	if len(found) > 1 {
 		return nil, FieldProblem("/controls", "rollout.controls",
-			fmt.Sprintf("the flag has rollouts of %s and of %s; name one with --controls", found[0].Seat, found[1].Seat))
+			fmt.Sprintf("the flag has rollouts of %s and of %s; name one with --controls", found[0].Controls, found[1].Controls))
 	}
 	return found[0], nil
 }
@@ -135,7 +135,7 @@ func (s TemplateStart) changedSteps(r *model.Rollout) (steps []model.Step, err e
 func stoppedAttribute(env *fsm.Environment, p *model.Plan) string {
 	var last *model.Rollout
 	for _, r := range env.Rollouts() {
-		if r.Flag == p.Flag && r.Seat == cmp.Or(p.Seat, model.TargetDefault) && (last == nil || r.Revision >= last.Revision) {
+		if r.Flag == p.Flag && r.Controls == cmp.Or(p.Controls, model.TargetDefault) && (last == nil || r.Revision >= last.Revision) {
 			last = r
 		}
 	}
@@ -143,7 +143,7 @@ func stoppedAttribute(env *fsm.Environment, p *model.Plan) string {
 	if !ok || last == nil || !last.Phase.Retriable() || !last.Plan().Target.Equal(p.Target) {
 		return ""
 	}
-	if serve := model.ServeAt(record.Flag(), last.Seat); serve != nil && serve.Split != nil {
+	if serve := model.ServeAt(record.Flag(), last.Controls); serve != nil && serve.Split != nil {
 		return ""
 	}
 	return last.BucketBy()

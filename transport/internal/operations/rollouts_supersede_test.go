@@ -23,7 +23,7 @@ func TestSupersede_ChangesOnlyWhatItNames(t *testing.T) {
 	f.putFlags(dev, checkoutFlagWith(t, checkoutServingOff+`,"rules":[{"id":"eu","then":{"variant":"off"}}]`))
 	plan, _, err := parsedPlans{}.Parse([]byte(measuredCheckoutPlan))
 	require.NoError(t, err)
-	plan.Name, plan.Seat, plan.Target.By = "own-name", "rule:eu", "account"
+	plan.Name, plan.Controls, plan.Target.By = "own-name", "rule:eu", "account"
 	plan.Steps = []model.Step{{SetWeight: new(model.All / 4)}, {Hold: &model.Hold{For: 7_200_000}}}
 	f.apply(fsm.StartRollout{Scope: dev, Plan: plan})
 
@@ -44,7 +44,7 @@ func TestSupersede_ChangesOnlyWhatItNames(t *testing.T) {
 	require.True(t, running.Plan().Analysis.None)
 	require.Equal(t, "team", running.BucketBy())
 
-	f.apply(fsm.TransitionRollout{Scope: dev, ID: running.ID, Move: model.RolloutActionAbort})
+	f.apply(fsm.TransitionRollout{Scope: dev, ID: running.ID, Action: model.RolloutActionAbort})
 	_, err = f.startCheckout(operations.TemplateStart{NoAnalysis: true, Controls: "rule:eu"}, false)
 	require.NoError(t, err)
 	require.Equal(t, "team", f.env(dev).LiveRollouts()[0].BucketBy())

@@ -54,8 +54,8 @@ func startCheckoutRollout(f *fixture) string {
 
 func pauseAndResumeRollout(f *fixture, id string, times int) {
 	for range times {
-		f.apply(fsm.TransitionRollout{Scope: dev, ID: id, Move: model.RolloutActionPause})
-		f.apply(fsm.TransitionRollout{Scope: dev, ID: id, Move: model.RolloutActionResume})
+		f.apply(fsm.TransitionRollout{Scope: dev, ID: id, Action: model.RolloutActionPause})
+		f.apply(fsm.TransitionRollout{Scope: dev, ID: id, Action: model.RolloutActionResume})
 	}
 }
 
@@ -71,7 +71,7 @@ func TestRollouts_ListAndKillAll(t *testing.T) {
 	t.Parallel()
 	f := newFixture(t)
 	aborted := startCheckoutRollout(f)
-	f.apply(fsm.TransitionRollout{Scope: dev, ID: aborted, Move: model.RolloutActionAbort, Reason: "errors"})
+	f.apply(fsm.TransitionRollout{Scope: dev, ID: aborted, Action: model.RolloutActionAbort, Reason: "errors"})
 	f.putFlags(dev, booleanFlag(t, "search"))
 	retiring := startRolloutFromPlan(f, f.admin, editedCheckoutPlan("launch", "retire", "checkout", "search", `"on"`, `"off"`))
 	live := startRolloutFromPlan(f, f.admin, checkoutPlan)
@@ -114,14 +114,14 @@ func TestRollouts_MoveReturnsRolloutIfItWasMoved(t *testing.T) {
 	f := newFixture(t)
 	id := startCheckoutRollout(f)
 	move := func(action string, options *hoistv1.WriteOptions) *hoistv1.MoveRolloutResponse {
-		out, err := f.Rollouts.Move(t.Context(), f.request(f.admin, options),
+		out, err := f.Rollouts.Transition(t.Context(), f.request(f.admin, options),
 			&hoistv1.MoveRolloutRequest{Environment: "dev", Id: id, Move: action, Reason: "as agreed"})
 		require.NoError(t, err)
 		return out
 	}
 	proposed := move("promote-full", &hoistv1.WriteOptions{ChangeTitle: "Finish"})
 	require.Nil(t, proposed.GetRollout())
-	f.apply(fsm.TransitionChange{Scope: dev, ID: proposed.GetReceipt().GetChangeId(), Move: fsm.ChangeActionCancel})
+	f.apply(fsm.TransitionChange{Scope: dev, ID: proposed.GetReceipt().GetChangeId(), Action: fsm.ChangeActionCancel})
 	require.Equal(t, id, move("pause", &hoistv1.WriteOptions{RequestId: "pause"}).GetRollout().GetId())
 
 	recreateDevEnvironment(f)

@@ -117,8 +117,8 @@ func TestScheduleWarnings_NameNextRunThatUndoesSwitch(t *testing.T) {
 	proposed, err := f.Items.SetEnabled(t.Context(), f.request(f.admin, &hoistv1.WriteOptions{ChangeTitle: "Enable"}), checkoutFlagRef,
 		new(true))
 	require.Equal(t, want, scheduledWarnings(f)(proposed, err))
-	require.Equal(t, want, scheduledWarnings(f)(f.Changes.Move(t.Context(), f.request(f.admin), operations.FindChange,
-		fsm.TransitionChange{ID: proposed.GetChangeId(), Move: fsm.ChangeActionApply})))
+	require.Equal(t, want, scheduledWarnings(f)(f.Changes.Transition(t.Context(), f.request(f.admin), operations.FindChange,
+		fsm.TransitionChange{ID: proposed.GetChangeId(), Action: fsm.ChangeActionApply})))
 
 	require.Equal(t, []string{"schedule " + enable + " enables flag checkout at 2101-01-01T00:00:00Z; " +
 		"to prevent that, kill the flag or pause the schedule: hoist flag schedule pause " + enable}, setEnabled(false))
@@ -207,8 +207,8 @@ func TestScheduleWarnings_ForFlagFiles(t *testing.T) {
 	require.Equal(
 		t,
 		resumes,
-		scheduledWarnings(f)(f.Changes.Move(t.Context(), f.request(f.caller("approver", model.RoleAdmin)), operations.FindChange,
-			fsm.TransitionChange{ID: change.ID, Hash: change.Hash, Move: fsm.ChangeActionApprove})),
+		scheduledWarnings(f)(f.Changes.Transition(t.Context(), f.request(f.caller("approver", model.RoleAdmin)), operations.FindChange,
+			fsm.TransitionChange{ID: change.ID, Hash: change.Hash, Action: fsm.ChangeActionApprove})),
 	)
 }
 

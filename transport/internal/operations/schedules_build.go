@@ -35,8 +35,8 @@ type ScheduleRequest struct {
 	Zone string `json:"timezone,omitzero"`
 	// If true, a one-time schedule edits the flag's definition permanently. Otherwise it overrides what the flag serves, and leaves the
 	// definition unchanged.
-	Land     bool              `json:"land,omitzero"`
-	Metadata map[string]string `json:"metadata,omitzero"`
+	Permanent bool              `json:"land,omitzero"`
+	Metadata  map[string]string `json:"metadata,omitzero"`
 }
 
 // buildSchedule converts a request to an model.Schedule, with absolute times and a variant instead of a value. Local times are resolved
@@ -46,14 +46,14 @@ func (s Schedules) buildSchedule(env *fsm.Environment, in *ScheduleRequest) (*mo
 		return nil, &model.Error{Kind: apierror.KindUnimplemented, Detail: "this server cannot create schedules"}
 	}
 	out := &model.Schedule{
-		Name:     in.Name,
-		Flag:     in.Flag,
-		Rule:     in.Rule,
-		Action:   model.Action(in.Action),
-		Cron:     in.Cron,
-		Zone:     in.Zone,
-		Land:     in.Land,
-		Metadata: in.Metadata,
+		Name:      in.Name,
+		Flag:      in.Flag,
+		Rule:      in.Rule,
+		Action:    model.Action(in.Action),
+		Cron:      in.Cron,
+		Zone:      in.Zone,
+		Permanent: in.Permanent,
+		Metadata:  in.Metadata,
 	}
 	record, ok := env.Flag(in.Flag)
 	if !ok {
@@ -117,7 +117,7 @@ func setTarget(out *model.Schedule, in *ScheduleRequest, f *evaluator.Flag) erro
 		if in.Value == nil || in.Value.Kind() != evaluator.KindString {
 			return FieldProblem("/targetValue", "schedule.value", "is required for REMOVE_TARGET: the targeting key, as a string")
 		}
-		out.TargetingKey, out.Land = in.Value.AsString(), true
+		out.TargetingKey, out.Permanent = in.Value.AsString(), true
 		return checkTargeted("/targetValue", f, out.TargetingKey)
 	case in.Value == nil:
 	case KindOf(f) == evaluator.KindConfig:

@@ -151,9 +151,9 @@ func TestFlagEncoder_NamesOnlyLaunchThatWillHappen(t *testing.T) {
 	staging := model.Scope{Tenant: dev.Tenant, Environment: "staging"}
 	f.putFlags(staging, flagServing(t, "promoted", "off"))
 	id := f.promoteAll(dev, staging)
-	approve := fsm.TransitionChange{ID: id, Move: fsm.ChangeActionApprove}
+	approve := fsm.TransitionChange{ID: id, Action: fsm.ChangeActionApprove}
 	approver := f.callerWithGrant(model.Grant{Owner: "bob", Role: model.RoleApprover, Environments: []string{"staging"}})
-	f.accepted(f.Changes.Move(t.Context(), f.request(approver), operations.FindChange, approve))
+	f.accepted(f.Changes.Transition(t.Context(), f.request(approver), operations.FindChange, approve))
 	f.scheduleChangeAt(id, day(3))
 	inStaging := func() *hoistv1.FlagState {
 		env := f.env(staging)
@@ -168,7 +168,7 @@ func TestFlagEncoder_NamesOnlyLaunchThatWillHappen(t *testing.T) {
 // rollBack rolls a rollout of dev back, as the controller does.
 func (f *fixture) rollBack(r *model.Rollout) {
 	f.t.Helper()
-	rollback, err := fsm.EncodeCommand(fsm.TransitionRollout{Scope: dev, ID: r.ID, Move: model.RolloutActionRollback, Seq: r.Seq + 1})
+	rollback, err := fsm.EncodeCommand(fsm.TransitionRollout{Scope: dev, ID: r.ID, Action: model.RolloutActionRollback, Seq: r.Seq + 1})
 	require.NoError(f.t, err)
 	_, err = f.node.Propose(f.t.Context(), &fsm.Proposal{Actor: model.Actor{Kind: model.ActorSystem}, Command: rollback,
 		ControllerTerm: 1, ExpectedRevision: &r.Revision})
@@ -212,8 +212,8 @@ func TestChangeView_ReviewPermissionMatchesApproval(t *testing.T) {
 		require.Equal(t, c.allowed, permission().GetAllowed(), c.grant.Owner)
 		require.Equal(t, c.allowed, permission().GetDenial() == nil, c.grant.Owner)
 		require.False(t, permission().GetApproved())
-		approve := fsm.TransitionChange{ID: id, Move: fsm.ChangeActionApprove}
-		_, err := f.Changes.Move(t.Context(), f.request(caller), operations.FindChange, approve)
+		approve := fsm.TransitionChange{ID: id, Action: fsm.ChangeActionApprove}
+		_, err := f.Changes.Transition(t.Context(), f.request(caller), operations.FindChange, approve)
 		require.Equal(t, c.allowed, err == nil, err)
 		require.Equal(t, c.allowed, permission().GetApproved(), c.grant.Owner)
 	}

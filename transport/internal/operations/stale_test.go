@@ -76,7 +76,7 @@ func TestStale_NamesOpenChangesThatConcernFlag(t *testing.T) {
 		"targeted": open(fsm.PutSegment{Scope: dev, Segment: segment}),
 		"checkout": open(fsm.PutSchedule{Scope: dev, Schedule: checkoutFileSchedule("")}),
 	}
-	f.apply(fsm.TransitionChange{Scope: dev, ID: open(fsm.SetEnabled{Scope: dev, Key: "canceled"}), Move: fsm.ChangeActionCancel})
+	f.apply(fsm.TransitionChange{Scope: dev, ID: open(fsm.SetEnabled{Scope: dev, Key: "canceled"}), Action: fsm.ChangeActionCancel})
 	onCall := f.callerWithGrant(model.Grant{Kind: model.TokenBreakGlass, Owner: "on-call"})
 	_, err = f.Items.SetEnabled(t.Context(), f.request(onCall, &hoistv1.WriteOptions{Comment: "incident"}),
 		operations.ItemRef{Scope: dev, Object: model.ObjectFlag, Key: "killed"}, new(false))

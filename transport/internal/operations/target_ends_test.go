@@ -37,7 +37,7 @@ func TestPutFlagWithEnds_OneApprovalCoversTargetAndEnd(t *testing.T) {
 		return receipt
 	}
 	move := func(by auth.Caller, id string, action fsm.ChangeAction) {
-		_, err := f.Changes.Move(t.Context(), f.request(by), operations.FindChange, fsm.TransitionChange{ID: id, Move: action})
+		_, err := f.Changes.Transition(t.Context(), f.request(by), operations.FindChange, fsm.TransitionChange{ID: id, Action: action})
 		require.NoError(t, err)
 	}
 	trial := propose(`"globex","acme"`, &hoistv1.TargetEnd{Key: "acme", At: timestamppb.New(end)})

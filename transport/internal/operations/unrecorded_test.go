@@ -64,7 +64,7 @@ func TestStatus_BeginsWithUnrecordedMeasurements(t *testing.T) {
 		measure()
 		requireCurrent()
 
-		f.apply(fsm.TransitionRollout{Scope: dev, ID: rolloutID, Move: model.RolloutActionAbort})
+		f.apply(fsm.TransitionRollout{Scope: dev, ID: rolloutID, Action: model.RolloutActionAbort})
 		f.apply(fsm.EndGuard{Scope: dev, ID: guardID, Cancel: true})
 		time.Sleep(time.Hour)
 		requireCurrent()

@@ -177,7 +177,7 @@ func TestVersionPage_NamesChangeRequestOfArchivedVersion(t *testing.T) {
 	opened := f.apply(
 		fsm.OpenChange{Scope: dev, Title: "Create", Commands: []fsm.Command{fsm.PutFlag{Scope: dev, Flag: booleanFlag(t, "checkout")}}})
 	id := changeOpenedAt(f, dev, opened.Revision)
-	f.apply(fsm.TransitionChange{Scope: dev, ID: id, Move: fsm.ChangeActionApply})
+	f.apply(fsm.TransitionChange{Scope: dev, ID: id, Action: fsm.ChangeActionApply})
 	putCheckoutVersions(f, 20)
 	versions, err := f.Items.VersionPage(t.Context(), f.env(dev), model.ObjectFlag, "checkout", 0, 99, false)
 	require.NoError(t, err)

@@ -69,15 +69,15 @@ func (f *fixture) openChangeOf(scope model.Scope, commands ...fsm.Command) strin
 // moveChange performs an action that must succeed on a change request or promotion.
 func (f *fixture) moveChange(caller auth.Caller, id string, action fsm.ChangeAction, options ...*writeOptions) *hoistv1.Receipt {
 	f.t.Helper()
-	move := fsm.TransitionChange{ID: id, Move: action, Comment: "reviewed"}
-	return f.accepted(f.Changes.Move(f.t.Context(), f.request(caller, options...), operations.FindChange, move))
+	move := fsm.TransitionChange{ID: id, Action: action, Comment: "reviewed"}
+	return f.accepted(f.Changes.Transition(f.t.Context(), f.request(caller, options...), operations.FindChange, move))
 }
 
 // scheduleChangeAt schedules a change request or promotion as the admin.
 func (f *fixture) scheduleChangeAt(id string, at time.Time, options ...*writeOptions) *hoistv1.Receipt {
 	f.t.Helper()
-	move := fsm.TransitionChange{ID: id, Move: fsm.ChangeActionSchedule, At: at.UnixMilli()}
-	return f.accepted(f.Changes.Move(f.t.Context(), f.request(f.admin, options...), operations.FindChange, move))
+	move := fsm.TransitionChange{ID: id, Action: fsm.ChangeActionSchedule, At: at.UnixMilli()}
+	return f.accepted(f.Changes.Transition(f.t.Context(), f.request(f.admin, options...), operations.FindChange, move))
 }
 
 // viewChange returns the admin's view of a change request, as of the receipt if that is not nil.

@@ -181,7 +181,7 @@ func TestWrite_DoesNotStoreTransientOrPermissionErrors(t *testing.T) {
 	f := newFixture(t)
 	for _, cause := range []error{context.Canceled, &model.Error{Kind: model.KindDenied}} {
 		find := func(*fsm.State, auth.Caller, string) (*fsm.Environment, *fsm.Change, error) { return nil, nil, cause }
-		_, err := f.Changes.Move(t.Context(), f.request(f.admin, &writeOptions{RequestId: "move"}), find, fsm.TransitionChange{})
+		_, err := f.Changes.Transition(t.Context(), f.request(f.admin, &writeOptions{RequestId: "move"}), find, fsm.TransitionChange{})
 		require.ErrorIs(t, err, cause)
 		require.Empty(t, f.node.proposals)
 	}

@@ -98,7 +98,7 @@ func TestStore_BoundsApplicationsAndForgetsEndedRollouts(t *testing.T) {
 	require.Len(t, applications, 51)
 	require.EqualValues(t, 160, applications["(other)"].AtWeight.Stable.Failed)
 
-	n.Write(t, fsm.TransitionRollout{Scope: apitest.DevScope, ID: r.ID, Move: model.RolloutActionAbort})
+	n.Write(t, fsm.TransitionRollout{Scope: apitest.DevScope, ID: r.ID, Action: model.RolloutActionAbort})
 	require.NoError(t, store.Add(apitest.DevScope, append(fullReport(startRollout(t, n, "search"), "shop"), fullReport(r, "shop")...)))
 	require.Empty(t, store.Read(t.Context(), apitest.DevScope, r.Label()).Applications)
 }

@@ -254,7 +254,7 @@ func (a auditAPI) auditVerify(ctx context.Context, r *rest.Call) (*rest.Reply, e
 		return nil, err
 	}
 	out := auditReport{
-		len(report.Findings) == 0, report.Rows, report.First, report.Last, report.Hash, nil, report.Expired,
+		len(report.Findings) == 0, report.Events, report.First, report.Last, report.Hash, nil, report.Expired,
 		operations.TimeText(report.ExpiredAt), rest.At(r.State),
 	}
 	for _, f := range report.Findings {

@@ -53,7 +53,7 @@ func decodeChangeAction(ops operations.Changes, r *rest.Call, name string) (c fs
 	}
 	c = fsm.TransitionChange{
 		ID:      r.HTTP.PathValue("id"),
-		Move:    operations.ParsePromotionAction(name),
+		Action:  operations.ParsePromotionAction(name),
 		Comment: in.Comment,
 		Force:   in.Force,
 		Hash:    in.DiffHash,

@@ -256,7 +256,7 @@ func (a changeAPI) act(ctx context.Context, r *rest.Call) (*rest.Reply, error) {
 	if err != nil {
 		return nil, err
 	}
-	receipt, err := a.ops.Move(ctx, newRequest(r), operations.FindChange, move)
+	receipt, err := a.ops.Transition(ctx, newRequest(r), operations.FindChange, move)
 	if err != nil {
 		return nil, err
 	}

@@ -38,7 +38,7 @@ func (a experimentAPI) routes() []rest.Route {
 	return append(experiments.routes(), experiments.createRoute(),
 		// The route requires only the permission to pause, which is the weakest. fsm checks the permission for the actual action.
 		rest.On("POST "+experimentPath+"/{key}/{move}",
-			auth.Permission{Verb: fsm.TransitionExperiment{Move: model.ExperimentPause}.Verb()}, a.act))
+			auth.Permission{Verb: fsm.TransitionExperiment{Action: model.ExperimentPause}.Verb()}, a.act))
 }
 
 // experimentBody is an experiment. Times are RFC 3339 in UTC, and are omitted until they occur.
@@ -108,8 +108,8 @@ func (a experimentAPI) act(ctx context.Context, r *rest.Call) (*rest.Reply, erro
 	if err := rest.DecodeBody(r.Body, &in); err != nil {
 		return nil, err
 	}
-	receipt, err := a.ops.Move(ctx, newRequest(r), fsm.TransitionExperiment{
-		Scope: r.Scope, Key: r.Key, Move: model.ExperimentAction(move), Variant: in.Variant, Reason: in.Reason,
+	receipt, err := a.ops.Transition(ctx, newRequest(r), fsm.TransitionExperiment{
+		Scope: r.Scope, Key: r.Key, Action: model.ExperimentAction(move), Variant: in.Variant, Reason: in.Reason,
 	}, in.Enable)
 	return a.replyExperiment(r.Scope, r.Key, receipt, err)
 }

@@ -32,12 +32,12 @@ func (p promotionAPI) routes() (out []rest.Route) {
 	out = append(out, rest.On("GET "+promotionPath+"/{id}/impact", read, changeImpact(p.ops, operations.FindPromotion)))
 	for _, move := range []string{"validate", "approve", "reject", "execute", "schedule", "rollback"} {
 		out = append(out, rest.On("POST "+promotionPath+"/{id}/"+move,
-			permissionFor(fsm.TransitionChange{Move: operations.ParsePromotionAction(move)}.Verb()), p.act(move)))
+			permissionFor(fsm.TransitionChange{Action: operations.ParsePromotionAction(move)}.Verb()), p.act(move)))
 	}
 	return append(out, []rest.Route{
 		rest.On("GET "+promotionPath+"/diff", read, p.diff),
 		rest.On("GET "+promotionPath+"/{id}", read, p.get),
-		rest.On("DELETE "+promotionPath+"/{id}", permissionFor(fsm.TransitionChange{Move: fsm.ChangeActionCancel}.Verb()), p.act("cancel")),
+		rest.On("DELETE "+promotionPath+"/{id}", permissionFor(fsm.TransitionChange{Action: fsm.ChangeActionCancel}.Verb()), p.act("cancel")),
 		rest.On("GET "+promotionPath+"/{id}/history", read, p.history),
 		rest.On("GET "+promotionPath+"/{id}/drift", read, p.drift),
 	}...)
@@ -284,7 +284,7 @@ func (p promotionAPI) act(name string) func(context.Context, *rest.Call) (*rest.
 		if err != nil {
 			return nil, err
 		}
-		receipt, err := p.ops.Move(ctx, newRequest(r), operations.FindPromotion, move)
+		receipt, err := p.ops.Transition(ctx, newRequest(r), operations.FindPromotion, move)
 		if err != nil {
 			return nil, err
 		}
@@ -363,11 +363,11 @@ func eventName(e fsm.ChangeEvent) string {
 		fsm.ChangeActionDue:      "completed",
 		fsm.ChangeActionRollback: "rolled_back",
 	}
-	name := names[e.Move]
+	name := names[e.Action]
 	switch {
 	case e.To == fsm.ChangeFailed:
 		name = "failed"
-	case e.Move == fsm.ChangeActionRollback && e.To == fsm.ChangeCompleted:
+	case e.Action == fsm.ChangeActionRollback && e.To == fsm.ChangeCompleted:
 		name = "rollback_requested"
 	}
 	return "promotion." + name

@@ -26,7 +26,7 @@ func (a rolloutAPI) routes() []rest.Route {
 		rest.On("GET "+rolloutPath, read, a.list),
 		rest.On("GET "+rolloutPath+"/{id}", read, a.get),
 		rest.On("POST "+rolloutPath+"/{id}/{move}",
-			auth.Permission{Verb: fsm.TransitionRollout{Move: model.RolloutActionAbort}.Verb()}, a.act),
+			auth.Permission{Verb: fsm.TransitionRollout{Action: model.RolloutActionAbort}.Verb()}, a.act),
 		rest.On("GET /api/v1/metric-sources", auth.Permission{Verb: fsm.VerbReadTenant},
 			func(context.Context, *rest.Call) (*rest.Reply, error) {
 				return replyProto(a.ops.MetricSources(), &rest.Reply{})
@@ -139,7 +139,7 @@ func (a rolloutAPI) act(ctx context.Context, r *rest.Call) (*rest.Reply, error) 
 	if in.To != nil && move == "abort" {
 		move = operations.MovePartialAbort
 	}
-	out, err := a.ops.Move(ctx, newRequest(r), &hoistv1.MoveRolloutRequest{
+	out, err := a.ops.Transition(ctx, newRequest(r), &hoistv1.MoveRolloutRequest{
 		Environment: r.HTTP.URL.Query().Get("environment"),
 		Id:          r.HTTP.PathValue("id"),
 		Move:        move,

@@ -117,7 +117,7 @@ func routeStatusOf(env *fsm.Environment, r *model.Route, at *rest.Position) rout
 			Revision:   o.Revision,
 			Problem:    o.Lacks(out.WantedSince),
 			Note:       o.Note,
-			Keeps:      o.Keeps,
+			Keeps:      o.Stickiness,
 			ReportedAt: time.UnixMilli(o.At).UTC().Format(time.RFC3339),
 		})
 	}

@@ -56,7 +56,7 @@ func splitOf(record *fsm.FlagRecord, overrides []model.Override, at rest.Positio
 		}
 	}
 	for _, x := range overrides {
-		if x.Owner == model.OwnerKill || x.Effect != nil && x.Seat == model.TargetDefault {
+		if x.Owner == model.OwnerKill || x.Effect != nil && x.Controls == model.TargetDefault {
 			out.ControlledBy = x.Owner
 		}
 	}

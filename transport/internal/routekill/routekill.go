@@ -123,7 +123,7 @@ func (h *releaseHistory) releasedVariants(env *fsm.Environment, route *model.Rou
 	}
 	for _, x := range env.Overrides(route.Flag) {
 		switch {
-		case x.Seat != model.TargetDefault:
+		case x.Controls != model.TargetDefault:
 		case x.Schedule != nil && x.ScheduleStatus() != "ended":
 			variants = append(variants, x.Schedule.Variant)
 		case x.Effect != nil:

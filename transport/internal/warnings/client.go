@@ -136,9 +136,9 @@ func (checker *Checker) Review(ctx context.Context, preview *changereview.Previe
 	}
 	if !c.Oversized() {
 		apply := fsm.TransitionChange{
-			Scope: model.Scope{Tenant: env.Tenant(), Environment: env.Key()},
-			ID:    c.ID,
-			Move:  fsm.ChangeActionApply,
+			Scope:  model.Scope{Tenant: env.Tenant(), Environment: env.Key()},
+			ID:     c.ID,
+			Action: fsm.ChangeActionApply,
 		}
 		notes := scheduleNotesOf(state, apply)
 		warnings = slices.Concat(undoWarnings(state.UndoRisksOf(apply)), notes.resumed, notes.stopped)

@@ -190,7 +190,7 @@ func (n *driftNamer) automaticWriter(flag string, w drift.Write) (writer, action
 		return "the end date of a target", "passed"
 	}
 	switch w.Verb {
-	case fsm.TransitionExperiment{Move: model.ExperimentShip}.Verb():
+	case fsm.TransitionExperiment{Action: model.ExperimentShip}.Verb():
 		// Archiving moves an experiment's revision, so the match is the one that ran last before the write.
 		writer, startedAt := "an experiment", int64(0)
 		for _, x := range n.env.Experiments() {
@@ -204,7 +204,7 @@ func (n *driftNamer) automaticWriter(flag string, w drift.Write) (writer, action
 		return "a schedule", "wrote it"
 	}
 	action = "completed"
-	if w.Verb == (fsm.TransitionRollout{Move: model.RolloutActionAbort}).Verb() {
+	if w.Verb == (fsm.TransitionRollout{Action: model.RolloutActionAbort}).Verb() {
 		action = "ended there"
 	}
 	for _, r := range n.env.Rollouts() {

@@ -155,7 +155,7 @@ func StillScheduled(state *fsm.State, env *fsm.Environment) (warnings problem.Li
 // RolloutsEndedAt returns the sorted IDs of the rollouts that the entry at revision ended.
 func RolloutsEndedAt(env *fsm.Environment, revision uint64) (ids []string) {
 	isEnd := func(e model.Event) bool {
-		return e.Revision == revision && (e.Move == model.RolloutActionAbort || e.Move == model.RolloutActionDismiss)
+		return e.Revision == revision && (e.Action == model.RolloutActionAbort || e.Action == model.RolloutActionDismiss)
 	}
 	for _, one := range env.Rollouts() {
 		if slices.ContainsFunc(one.History(), isEnd) {

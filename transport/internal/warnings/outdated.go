@@ -55,7 +55,7 @@ func applyWarnings(ctx context.Context, state *fsm.State, env *fsm.Environment, 
 		!slices.ContainsFunc(env.WatchedChanges(), func(other *fsm.Change) bool { return other.ID != c.ID }) {
 		return nil
 	}
-	apply := fsm.TransitionChange{Scope: model.Scope{Tenant: env.Tenant(), Environment: env.Key()}, ID: c.ID, Move: fsm.ChangeActionApply}
+	apply := fsm.TransitionChange{Scope: model.Scope{Tenant: env.Tenant(), Environment: env.Key()}, ID: c.ID, Action: fsm.ChangeActionApply}
 	after, receipt, err := changecheck.SimulateAction(ctx, state, apply, time.Now())
 	if err != nil {
 		return nil // its blockers report why
@@ -142,17 +142,17 @@ func (f recheckForecast) warningAbout(env *fsm.Environment, c *fsm.Change) probl
 	name := changereview.Name(c) + " by " + cmp.Or(c.Author.ID, c.Author.Email, c.Author.Kind)
 	stillRuns := c.Status == fsm.ChangeApproved || c.Status == fsm.ChangeScheduled // the policy requires no approval
 	switch {
-	case event.Move == eventWeaken && event.Comment == c.Notice:
+	case event.Action == eventWeaken && event.Comment == c.Notice:
 		if c.Notice != old.Notice && !changereview.HasConflict(f.after, env, c.ID) { // a conflict has its own warning
 			return problem.List{problem.New(problem.Weakened, "%s changes the effect of %s: %s", f.subject, name, c.Notice).
 				About(model.ObjectChange, c.ID)}
 		}
-	case event.Move == eventWeaken:
+	case event.Action == eventWeaken:
 		if known := earlier.Weakening(); known == nil || known.Rows != c.Shown.Weakened {
 			warning := problem.New(problem.Weakened, "%s changes the effect of %s: %s", f.subject, name, event.Comment)
 			return problem.List{warning.About(model.ObjectChange, c.ID)}
 		}
-	case event.Move == eventReset && !stillRuns && !isStoppedByMitigation(c, f.revision) && earlier.Uncovered() == "":
+	case event.Action == eventReset && !stillRuns && !isStoppedByMitigation(c, f.revision) && earlier.Uncovered() == "":
 		warning := problem.New(problem.OpenRequest, "%s changes the effect of %s, which must then be approved again", f.subject, name)
 		return problem.List{warning.About(model.ObjectChange, c.ID)}
 	}
@@ -161,6 +161,6 @@ func (f recheckForecast) warningAbout(env *fsm.Environment, c *fsm.Change) probl
 
 // isStoppedByMitigation reports whether the write at a revision was a mitigation that cleared the approvals or the scheduling of a request.
 func isStoppedByMitigation(c *fsm.Change, revision uint64) bool {
-	return c.Open() && c.Revision == revision && c.Events[len(c.Events)-1].Move == eventReset &&
+	return c.Open() && c.Revision == revision && c.Events[len(c.Events)-1].Action == eventReset &&
 		(c.Footprint == nil || c.Footprint.OutdatedAt != revision)
 }

@@ -70,7 +70,7 @@ func stoppedRollout(edit flagEdit, part string) *model.Rollout {
 	}
 	var last *model.Rollout
 	for _, r := range edit.before.Rollouts() {
-		if r.Flag == edit.key && r.Seat == target && (last == nil || r.Revision > last.Revision) {
+		if r.Flag == edit.key && r.Controls == target && (last == nil || r.Revision > last.Revision) {
 			last = r
 		}
 	}

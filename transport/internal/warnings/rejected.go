@@ -74,7 +74,7 @@ func findRejection(c *fsm.Change) *fsm.ChangeEvent {
 		return nil
 	}
 	for i, event := range slices.Backward(c.Events) {
-		switch event.Move {
+		switch event.Action {
 		case fsm.ChangeActionReject, fsm.ChangeActionReturn:
 			return &c.Events[i]
 		case fsm.ChangeActionEdit, fsm.ChangeActionApprove:
@@ -111,7 +111,7 @@ func listEdits(env *fsm.Environment, cmd fsm.Command, base uint64) (edits []prop
 
 func rejectionWarning(c *fsm.Change, event *fsm.ChangeEvent, items []string) problem.Problem {
 	decision := "rejected"
-	if event.Move == fsm.ChangeActionReturn {
+	if event.Action == fsm.ChangeActionReturn {
 		decision = "requested changes to"
 	}
 	warning := problem.New(problem.RejectedBefore, "%s %s the same edit of %s at %s (%.300q), in change request %s",

@@ -30,7 +30,7 @@ func startWarnings(edit flagEdit) (warnings problem.List) {
 func previousRolloutWarning(before *fsm.Environment, r *model.Rollout) problem.List {
 	var last *model.Rollout
 	for _, other := range before.Rollouts() {
-		isSameRelease := other.Flag == r.Flag && other.Seat == r.Seat && other.Plan().Target.Equal(r.Plan().Target)
+		isSameRelease := other.Flag == r.Flag && other.Controls == r.Controls && other.Plan().Target.Equal(r.Plan().Target)
 		if isSameRelease && (last == nil || other.Revision > last.Revision) {
 			last = other
 		}
@@ -67,7 +67,7 @@ func describeLostUsers(old, r *model.Rollout) string {
 
 // splitInRuleWarning reports a rollout that controls the default only because its plan names nothing, although a rule has the percentage.
 func splitInRuleWarning(env *fsm.Environment, f *evaluator.Flag, r *model.Rollout) problem.List {
-	if r.Plan().Seat != "" || r.InitialWeight() > 0 {
+	if r.Plan().Controls != "" || r.InitialWeight() > 0 {
 		return nil
 	}
 	for _, rule := range f.WithoutDisabledRules().Rules {

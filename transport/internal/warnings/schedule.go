@@ -50,7 +50,7 @@ func scheduleNotesOf(state *fsm.State, cmd fsm.Command) (notes scheduleNotes) {
 		commands = c.Commands
 	case fsm.TransitionChange:
 		if change, found := env.Change(c.ID); found && change.Kind == fsm.ChangeEdit {
-			switch c.Move {
+			switch c.Action {
 			case fsm.ChangeActionApply:
 				commands = change.Commands()
 			case fsm.ChangeActionApprove:
@@ -218,7 +218,7 @@ func endedOccurrenceWarnings(before, after []model.Override) (warnings problem.L
 		wasOn := func(old model.Override) bool {
 			return old.Owner == x.Owner && old.Progress.On && old.Progress.Reached == x.Progress.Reached
 		}
-		if x.Seat == model.TargetEnabled && !x.Progress.On && slices.ContainsFunc(before, wasOn) {
+		if x.Controls == model.TargetEnabled && !x.Progress.On && slices.ContainsFunc(before, wasOn) {
 			next, at := describeNextSwitch(after, x.Schedule.Action)
 			warnings = append(
 				warnings,
@@ -294,7 +294,7 @@ func hiddenEmergencyWarning(env *fsm.Environment, declared *evaluator.Flag) prob
 		return nil
 	}
 	for _, x := range overrides {
-		own := model.ServeAt(declared, x.Seat)
+		own := model.ServeAt(declared, x.Controls)
 		setsVariants := x.Schedule != nil && x.Effect != nil && x.Effect.Enabled == nil
 		if setsVariants && own != nil && flagrule.IsMoreOff(declared, *own, x.Effect.Serve) {
 			warning := scheduleWarning(x.Schedule, "ending schedule %s needs an approval", wire.ScheduleID(x.Schedule))
@@ -324,7 +324,7 @@ func describeHiddenPart(declared, served *evaluator.Flag, x model.Override) stri
 		return fmt.Sprintf("config %s serves %.200s instead of %.200s, because of %s",
 			x.Flag, x.Effect.Value.AppendJSON(nil), declared.Value.AppendJSON(nil), schedule)
 	}
-	own := model.ServeAt(declared, x.Seat)
+	own := model.ServeAt(declared, x.Controls)
 	if own == nil || !served.Enabled || describeServe(own) == describeServe(&x.Effect.Serve) {
 		return ""
 	}

@@ -12,7 +12,7 @@ import (
 func (checker *Checker) shipWarnings(state *fsm.State, env *fsm.Environment, c *fsm.Change) (warnings problem.List) {
 	for _, command := range c.Commands() {
 		ship, ok := command.(fsm.TransitionExperiment)
-		if !ok || ship.Move != model.ExperimentShip || checker.Analyzer == nil {
+		if !ok || ship.Action != model.ExperimentShip || checker.Analyzer == nil {
 			continue
 		}
 		x, ok := env.Experiment(ship.Key)

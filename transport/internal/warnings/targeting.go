@@ -41,7 +41,7 @@ func newFlagEdit(write *fsm.WriteEffect, before, after *fsm.Environment, key str
 // a pilot ends with a new default.
 func targetingWarning(edit flagEdit) problem.List {
 	before, after, key := edit.before, edit.after, edit.key
-	decidesResult := func(x model.Override) bool { return x.Seat != model.TargetEnabled }
+	decidesResult := func(x model.Override) bool { return x.Controls != model.TargetEnabled }
 	if edit.written == nil || slices.ContainsFunc(after.Overrides(key), decidesResult) {
 		return nil
 	}

@@ -40,7 +40,7 @@ func TestDescribeKillResult_StatesWhatUsersGet(t *testing.T) {
 func TestManifestWarnings_NameWriteAndWriter(t *testing.T) {
 	t.Parallel()
 	report := DriftReport{driftNamer: driftNamer{state: &fsm.State{}, env: &fsm.Environment{}}}
-	authors, ship := []model.Actor{{ID: "ann"}, {ID: "bob"}}, fsm.TransitionExperiment{Move: model.ExperimentShip}.Verb()
+	authors, ship := []model.Actor{{ID: "ann"}, {ID: "bob"}}, fsm.TransitionExperiment{Action: model.ExperimentShip}.Verb()
 	advance := fsm.AdvanceSchedule{}.Verb()
 	for want, write := range map[string]drift.Write{
 		`flag pay was changed by ann and bob at 1970-01-01T00:00:00Z ("why")`: {Authors: authors, Reason: "why"},

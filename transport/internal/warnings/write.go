@@ -71,7 +71,7 @@ func (w *Write) SetCommand(state *fsm.State, cmd fsm.Command) {
 	case fsm.Kill, fsm.KillRollouts, fsm.FireTrigger:
 		w.kills = true
 	}
-	if move, ok := cmd.(fsm.TransitionChange); ok && move.Move == fsm.ChangeActionRollback {
+	if move, ok := cmd.(fsm.TransitionChange); ok && move.Action == fsm.ChangeActionRollback {
 		w.rollsBack = move.ID
 	}
 	if MayLaunch(cmd) {

@@ -20,10 +20,10 @@ func versionCommand(a *command.App) *cobra.Command {
 				return nil
 			}
 			return a.ShowJSON(struct {
-				Version string `json:"version"`
-				Commit  string `json:"commit"`
-				Go      string `json:"go"`
-				Law     int    `json:"law"`
+				Version      string `json:"version"`
+				Commit       string `json:"commit"`
+				Go           string `json:"go"`
+				StateVersion int    `json:"law"`
 			}{build.Version, build.Commit, runtime.Version(), fsm.StateVersion})
 		},
 	}

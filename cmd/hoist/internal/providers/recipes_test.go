@@ -271,9 +271,9 @@ func runPlan(t *testing.T, sourcesAt func(weight model.Percent) rollout.Sources,
 		if !r.Phase.Live() || now.After(end) {
 			return r
 		}
-		if d := rollout.Decide(now, r, rollout.Gates{Version: fsm.StateVersion}); d.Move != "" {
+		if d := rollout.Decide(now, r, rollout.Gates{Version: fsm.StateVersion}); d.Action != "" {
 			apply(fsm.Proposal{ControllerTerm: 1, ExpectedRevision: &r.Revision}, fsm.TransitionRollout{
-				Scope: scope, ID: id, Move: d.Move, Seq: r.Seq + 1, Pause: d.Pause, Rule: d.Rule,
+				Scope: scope, ID: id, Action: d.Action, Seq: r.Seq + 1, Pause: d.Pause, Rule: d.Rule,
 			})
 			continue
 		}

@@ -45,7 +45,7 @@ func (i *Instance) startCheckoutExperiment(t *testing.T) {
 		},
 		fsm.PutExperiment{Scope: scope, Plan: &model.ExperimentPlan{Key: "checkout", Flag: "new-checkout", Metric: "sales",
 			Arms: []model.ExperimentArm{{Variant: "off", Weight: 50_000}, {Variant: "on", Weight: 50_000}}}},
-		fsm.TransitionExperiment{Scope: scope, Key: "checkout", Move: model.ExperimentStart},
+		fsm.TransitionExperiment{Scope: scope, Key: "checkout", Action: model.ExperimentStart},
 	} {
 		encoded, err := fsm.EncodeCommand(command)
 		require.NoError(t, err)

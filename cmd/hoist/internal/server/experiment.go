@@ -26,7 +26,7 @@ func (experimentAnalyzer) Results(x *model.Experiment, now int64, history bool) 
 	out := &hoistv1.ExperimentResults{
 		Verdict:     string(r.Verdict),
 		Variant:     r.Variant,
-		Words:       r.Words,
+		Words:       r.Summary,
 		Explanation: r.Explanation,
 		HoursLeft:   r.Left.Hours(),
 		Notes:       r.Notes,
@@ -34,7 +34,7 @@ func (experimentAnalyzer) Results(x *model.Experiment, now int64, history bool) 
 		Split:       encodeSplit(r.Split),
 		SafeToShip:  &r.SafeToShip,
 	}
-	if r.ExposedSplit.People != nil {
+	if r.ExposedSplit.Users != nil {
 		out.ExposedSplit = encodeSplit(r.ExposedSplit)
 	}
 	for _, b := range r.Blockers {
@@ -64,7 +64,7 @@ func (experimentAnalyzer) Results(x *model.Experiment, now int64, history bool) 
 }
 
 func encodeSplit(s experiment.Split) *hoistv1.ExperimentSplit {
-	return &hoistv1.ExperimentSplit{People: clampCounts(s.People...), Expected: s.Expected, PValue: s.P, Wrong: s.Wrong}
+	return &hoistv1.ExperimentSplit{People: clampCounts(s.Users...), Expected: s.Expected, PValue: s.P, Wrong: s.Wrong}
 }
 
 func encodeIntake(x *model.Experiment) *hoistv1.ExperimentIntake {
@@ -105,7 +105,7 @@ func encodeIntake(x *model.Experiment) *hoistv1.ExperimentIntake {
 
 func measuredArms(m experiment.Metric, arms []experiment.Arm) (out []*hoistv1.ExperimentMeasured) {
 	for _, arm := range arms {
-		n := clampCounts(arm.People, arm.Capped, arm.WithCovariate)
+		n := clampCounts(arm.Users, arm.Capped, arm.WithCovariate)
 		out = append(out, &hoistv1.ExperimentMeasured{
 			Variant:       arm.Variant,
 			People:        n[0],

@@ -89,7 +89,7 @@ func TestExposures_PrerequisitesAndAttributesOnServerEdgeAndSDK(t *testing.T) {
 			Plan: &model.ExperimentPlan{Key: "x", Flag: "redesign", Metric: "sales", Covariate: "spend", Breakdown: []string{"country"},
 				Arms: []model.ExperimentArm{{Variant: "off", Weight: 50_000}, {Variant: "on", Weight: 50_000}}},
 		},
-		fsm.TransitionExperiment{Scope: scope, Key: "x", Move: model.ExperimentStart},
+		fsm.TransitionExperiment{Scope: scope, Key: "x", Action: model.ExperimentStart},
 	} {
 		encoded, err := fsm.EncodeCommand(c)
 		require.NoError(t, err)

@@ -161,8 +161,8 @@ func (r *promotionRun) openApprovedPromotion() string {
 	env, _ := leads.State().Environment(stagingScope.Tenant, stagingScope.Environment)
 	change, ok := env.Opened(opened.Revision)
 	require.True(r.t, ok)
-	r.proposeAs("ann", "validate", fsm.TransitionChange{Scope: stagingScope, ID: change.ID, Move: fsm.ChangeActionValidate})
-	r.proposeAs("bob", "approve", fsm.TransitionChange{Scope: stagingScope, ID: change.ID, Move: fsm.ChangeActionApprove})
+	r.proposeAs("ann", "validate", fsm.TransitionChange{Scope: stagingScope, ID: change.ID, Action: fsm.ChangeActionValidate})
+	r.proposeAs("bob", "approve", fsm.TransitionChange{Scope: stagingScope, ID: change.ID, Action: fsm.ChangeActionApprove})
 	return change.ID
 }
 
@@ -252,7 +252,7 @@ func promotionOutcomeOf(t *testing.T, s *fsm.State, id string) promotionOutcome 
 	require.True(t, ok)
 	a.Status = c.Status
 	for _, e := range c.Events {
-		a.Actions = append(a.Actions, e.Move)
+		a.Actions = append(a.Actions, e.Action)
 	}
 	for _, row := range s.Audit(0, 10_000) {
 		if !strings.HasPrefix(row.Target, "cluster") {
@@ -325,7 +325,7 @@ func TestPromotion_ExecutionSurvivesLeaderKills_Long(t *testing.T) {
 		kill.arm()
 		v.writeLargeFlagsToDev()
 		id := v.openApprovedPromotion()
-		v.proposeAs("ann", "execute", fsm.TransitionChange{Scope: stagingScope, ID: id, Move: fsm.ChangeActionApply})
+		v.proposeAs("ann", "execute", fsm.TransitionChange{Scope: stagingScope, ID: id, Action: fsm.ChangeActionApply})
 		got, entries := v.restartKilledAndWaitForOutcome(id)
 		requireAtomicSwitch(t, v, dev())
 		requireAtomicSwitch(t, v, target())
@@ -344,7 +344,7 @@ func TestPromotion_ScheduledExecutionSurvivesLeaderKills_Long(t *testing.T) {
 		seen := v.recordServedStates(stagingScope)
 		at := v.cluster.WaitLeader().Node().Now().Add(20 * time.Second)
 		kill.arm()
-		v.proposeAs("ann", "later", fsm.TransitionChange{Scope: stagingScope, ID: id, Move: fsm.ChangeActionSchedule, At: at.UnixMilli()})
+		v.proposeAs("ann", "later", fsm.TransitionChange{Scope: stagingScope, ID: id, Action: fsm.ChangeActionSchedule, At: at.UnixMilli()})
 		time.Sleep(40 * time.Second)
 		got, entries := v.restartKilledAndWaitForOutcome(id)
 		requireAtomicSwitch(t, v, seen())
@@ -363,13 +363,13 @@ func TestPromotion_RollbackSurvivesLeaderKills_Long(t *testing.T) {
 		v.writeLargeFlagsToDev()
 		before := declaredHash(v, stagingScope)
 		id := v.openApprovedPromotion()
-		v.proposeAs("ann", "execute", fsm.TransitionChange{Scope: stagingScope, ID: id, Move: fsm.ChangeActionApply})
+		v.proposeAs("ann", "execute", fsm.TransitionChange{Scope: stagingScope, ID: id, Action: fsm.ChangeActionApply})
 		v.cluster.WaitQuiet()
 		require.NotEqual(t, before, declaredHash(v, stagingScope))
 		seen := v.recordServedStates(stagingScope)
 		kill.arm()
-		v.proposeAs("ann", "back", fsm.TransitionChange{Scope: stagingScope, ID: id, Move: fsm.ChangeActionRollback})
-		v.proposeAs("ann", "back again", fsm.TransitionChange{Scope: stagingScope, ID: id, Move: fsm.ChangeActionRollback})
+		v.proposeAs("ann", "back", fsm.TransitionChange{Scope: stagingScope, ID: id, Action: fsm.ChangeActionRollback})
+		v.proposeAs("ann", "back again", fsm.TransitionChange{Scope: stagingScope, ID: id, Action: fsm.ChangeActionRollback})
 		got, entries := v.restartKilledAndWaitForOutcome(id)
 		requireAtomicSwitch(t, v, seen())
 		require.Equal(t, fsm.ChangeRolledBack, got.Status)

@@ -67,7 +67,7 @@ func (c *canary) status() string { return sentence.Rollout(c.rollout(), sentence
 
 func (c *canary) countEvents(action model.RolloutAction) (count int) {
 	for _, e := range c.rollout().History() {
-		if e.Move == action {
+		if e.Action == action {
 			count++
 		}
 	}

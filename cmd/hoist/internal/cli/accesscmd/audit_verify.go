@@ -62,7 +62,7 @@ of an earlier export. The rollout log has its own hash chain and is checked too.
 					message.Counted(n, "finding"), report.Findings[0].Seq)
 			}
 			a.Print("%s, %d to %d, complete and unaltered; the last has hash %s\n",
-				message.Counted(report.Rows, "event"), report.First, report.Last, report.Hash)
+				message.Counted(report.Events, "event"), report.First, report.Last, report.Hash)
 			if report.Expired > 0 {
 				a.Print("events 1 to %d have expired (archive_retention); the last of them was written at %s\n", report.Expired,
 					time.UnixMilli(report.ExpiredAt).UTC().Format(time.RFC3339))
@@ -101,7 +101,7 @@ func verifyAuditLog(cmd *cobra.Command, a *command.App, dir, file string, after 
 		return auditVerification{}, err
 	}
 	report := auditVerification{
-		model.AuditReport{Rows: response.GetRows(), First: response.GetFirst(), Last: response.GetLast(), Hash: response.GetHash(),
+		model.AuditReport{Events: response.GetRows(), First: response.GetFirst(), Last: response.GetLast(), Hash: response.GetHash(),
 			Expired: response.GetExpired(), ExpiredAt: response.GetExpiredAt().AsTime().UnixMilli()},
 		"the files and the state of the server at " + n.Addr,
 	}
@@ -134,7 +134,7 @@ func verifyFiles(dir string) (auditVerification, error) {
 			return auditVerification{}, err
 		}
 	}
-	scope := fmt.Sprintf("the files in %s, and the rollout log with %s", audit, message.Counted(records.Rows, "record"))
+	scope := fmt.Sprintf("the files in %s, and the rollout log with %s", audit, message.Counted(records.Events, "record"))
 	switch inspection, err := cluster.Inspect(dir); {
 	case err != nil:
 		scope += fmt.Sprintf("; missing events at the end cannot be detected, because the state cannot be read (%v)", err)
@@ -193,7 +193,7 @@ func verifyExport(path string, after uint64) (auditVerification, error) {
 			reason = fmt.Sprintf("the preceding events %d to %d are missing or were not exported", report.Last+1, event.Seq-1)
 		case event.Seq <= report.Last:
 			reason = fmt.Sprintf("out of order: it follows event %d", report.Last)
-		case report.Rows == 0 && event.Seq > 1: // the chain starts at this event's hash
+		case report.Events == 0 && event.Seq > 1: // the chain starts at this event's hash
 		default:
 			if verifyErr := model.VerifyAudit(report.Hash, []model.Audit{event}); verifyErr != nil {
 				reason = verifyErr.Error()
@@ -202,12 +202,12 @@ func verifyExport(path string, after uint64) (auditVerification, error) {
 		if reason != "" {
 			report.Findings = append(report.Findings, model.AuditFinding{Seq: event.Seq, Where: path, Why: reason})
 		}
-		if report.Rows == 0 {
+		if report.Events == 0 {
 			report.First = event.Seq
 		}
-		report.Rows, report.Last, report.Hash = report.Rows+1, event.Seq, event.Hash
+		report.Events, report.Last, report.Hash = report.Events+1, event.Seq, event.Hash
 	}
-	if report.Rows == 0 {
+	if report.Events == 0 {
 		return report, failure.New(exportAgain, "%s contains no audit events", path)
 	}
 	return report, nil

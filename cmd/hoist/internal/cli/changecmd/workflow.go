@@ -57,9 +57,9 @@ func transitionCommand(a *command.App, kind workflow, action, short, pastTense s
 		}
 		return err
 	})
-	stateCommand := fsm.TransitionChange{Move: fsm.ChangeAction(action)}
+	stateCommand := fsm.TransitionChange{Action: fsm.ChangeAction(action)}
 	if action == "execute" {
-		stateCommand.Move = fsm.ChangeActionApply
+		stateCommand.Action = fsm.ChangeActionApply
 	}
 	c, w = a.ChangingAnywhere(c, stateCommand)
 	if wait := c.Flags().Lookup("wait"); action == "apply" {
@@ -131,7 +131,7 @@ func scheduleTransitionCommand(a *command.App, kind workflow, short string) *cob
 	}
 	c.Flags().String("at", "", "`time` such as 2030-12-01T06:00Z or +2h, or a local time with --timezone")
 	command.AddTimezoneOption(c)
-	c, w = a.ChangingAnywhere(c, fsm.TransitionChange{Move: fsm.ChangeActionSchedule})
+	c, w = a.ChangingAnywhere(c, fsm.TransitionChange{Action: fsm.ChangeActionSchedule})
 	return command.Required(c, "at")
 }
 

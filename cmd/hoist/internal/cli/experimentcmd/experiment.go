@@ -189,7 +189,7 @@ func experimentActionCommand(a *command.App, action, short, pastTense string, al
 		}
 		return a.Report(ctx, n, w, response, description)
 	})
-	c, w = a.Changing(c, fsm.TransitionExperiment{Move: model.ExperimentAction(action)})
+	c, w = a.Changing(c, fsm.TransitionExperiment{Action: model.ExperimentAction(action)})
 	return c
 }
 

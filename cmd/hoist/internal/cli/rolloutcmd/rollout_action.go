@@ -170,7 +170,7 @@ func withRolloutAction(
 		}
 		return nil
 	})
-	sends := fsm.TransitionRollout{Move: model.RolloutAction(action())}
+	sends := fsm.TransitionRollout{Action: model.RolloutAction(action())}
 	if c.Flags().Lookup("to") != nil { // it can then go into a change request
 		sends.To = new(model.Percent)
 	}

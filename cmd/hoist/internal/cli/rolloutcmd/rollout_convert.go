@@ -53,7 +53,7 @@ be repeated. Unsupported fields are rejected with file, line and reason; --lenie
 	f.StringVar(&in.Rollout, "rollout", "", "name of the Rollout, if the input has several")
 	f.StringVar(&in.Flag, "flag", "", "flag to roll out")
 	f.StringVar(&in.Variant, "variant", "", "candidate variant")
-	f.StringVar(&in.Seat, "controls", "", "what the rollout controls: default, or rule:ID")
+	f.StringVar(&in.Controls, "controls", "", "what the rollout controls: default, or rule:ID")
 	f.StringSliceVar(&in.Preview, "preview", nil, "segments that see a blue-green candidate first")
 	f.BoolVar(&in.Lenient, "lenient", false, "omit pod and connection settings, with a note")
 	f.StringToStringVar(&in.Args, "arg", nil, "NAME=VALUE of an argument, repeatable")

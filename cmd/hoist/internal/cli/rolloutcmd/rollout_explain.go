@@ -47,7 +47,7 @@ func explainRollout(ctx context.Context, a *command.App, n *remote.Node, id stri
 	}
 	mismatches, bySeq := 0, map[uint64]rollout.Replayed{}
 	for _, x := range events {
-		mismatches, bySeq[x.Event.Seq] = mismatches+len(x.Doubts), x
+		mismatches, bySeq[x.Event.Seq] = mismatches+len(x.Discrepancies), x
 	}
 	if a.Output == "wide" {
 		printTransitions(a, r, bySeq)
@@ -91,7 +91,7 @@ func addDecisions(p *output.Page, r *hoistv1.Rollout, replayed map[uint64]rollou
 				p.Item(output.Plain.Of(indent.Text+"  "), output.Faint.Of(m.detail))
 			}
 		}
-		for _, mismatch := range replayed[e.GetSeq()].Doubts {
+		for _, mismatch := range replayed[e.GetSeq()].Discrepancies {
 			p.Item(indent, output.Bad.Of("Mismatch: "+mismatch))
 		}
 	}

@@ -164,11 +164,11 @@ func (v *logVerifier) verifyEvent(record *model.RolloutRecord) {
 		v.reportMismatch("%s", mismatch)
 	}
 	for _, recomputed := range rollout.Replay(v.verifier.Plan, nil, []*model.Event{e}) {
-		if recomputed.Again != nil && len(recomputed.Doubts) == 0 {
+		if recomputed.Again != nil && len(recomputed.Discrepancies) == 0 {
 			v.transitions++
-			fmt.Fprintf(v.out, "    recomputed: %s by rule %s\n", recomputed.Again.Move.Text(), recomputed.Again.Rule)
+			fmt.Fprintf(v.out, "    recomputed: %s by rule %s\n", recomputed.Again.Action.Text(), recomputed.Again.Rule)
 		}
-		for _, mismatch := range recomputed.Doubts {
+		for _, mismatch := range recomputed.Discrepancies {
 			v.reportMismatch("%s", mismatch)
 		}
 	}

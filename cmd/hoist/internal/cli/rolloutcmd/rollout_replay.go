@@ -88,7 +88,7 @@ func replayRollout(ctx context.Context, a *command.App, n *remote.Node, id strin
 	mismatches, verdicts, transitions, last := 0, 0, 0, uint64(0)
 	for _, x := range events {
 		showReplayedEvent(a, &x)
-		mismatches, verdicts = mismatches+len(x.Doubts), verdicts+x.Judged
+		mismatches, verdicts = mismatches+len(x.Discrepancies), verdicts+x.Judged
 		if x.Again != nil && x.Event.Revision != last { // completion is one transition with two events
 			transitions++
 		}
@@ -119,18 +119,18 @@ func showReplayedEvent(a *command.App, x *rollout.Replayed) {
 	e := x.Event
 	a.Print("%s  %-11s step %d at %s", output.LocalTime(time.UnixMilli(e.At)), e.Kind, e.Step, e.Weight)
 	switch {
-	case x.Again != nil && len(x.Doubts) == 0:
-		a.Print("  recomputed: %s by rule %s", x.Again.Move.Text(), x.Again.Rule)
+	case x.Again != nil && len(x.Discrepancies) == 0:
+		a.Print("  recomputed: %s by rule %s", x.Again.Action.Text(), x.Again.Rule)
 	case e.Rule == "":
 		a.Print("  %s", output.ByActor(&hoistv1.Actor{Kind: string(e.Actor.Kind), Id: e.Actor.ID}))
 	}
 	fmt.Fprintln(a.Stdout)
 	printMismatches(a, x)
-	if x.Other == nil || x.Again != nil && x.Other.Move == x.Again.Move && x.Other.Pause == x.Again.Pause ||
-		x.Again == nil && x.Other.Move == "" {
+	if x.Other == nil || x.Again != nil && x.Other.Action == x.Again.Action && x.Other.Pause == x.Again.Pause ||
+		x.Again == nil && x.Other.Action == "" {
 		return
 	}
-	action := x.Other.Move.Text()
+	action := x.Other.Action.Text()
 	if action == "" {
 		action = "nothing"
 	}
@@ -141,7 +141,7 @@ func showReplayedEvent(a *command.App, x *rollout.Replayed) {
 }
 
 func printMismatches(a *command.App, x *rollout.Replayed) {
-	for _, mismatch := range x.Doubts {
+	for _, mismatch := range x.Discrepancies {
 		a.Print("    mismatch: %s\n", mismatch)
 	}
 }

@@ -296,7 +296,7 @@ func checkUndoWarns(tr *trace) error {
 // servedAfterApply returns what users would be served, without overrides, if one flag of the files were applied to the frame. The other
 // objects are taken from surroundings.
 func (f *frame) servedAfterApply(files fsm.Content, object string, transitionContext *frame) servedVariants {
-	merged, _ := f.state.MergeFiles(f.env, files, drift.Options{})
+	merged, _ := f.state.MergeFiles(f.env, files, drift.Options{Overwrites: true})
 	flag := merged.Flags[slices.Index(flagKeys[:], strings.TrimPrefix(object, "flag/"))]
 	c := configuration{definitions: maps.Clone(transitionContext.definitions)}
 	c.definitions[object] = string(flag.Canonical())

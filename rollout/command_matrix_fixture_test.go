@@ -93,10 +93,10 @@ func (f *matrixFixture) applyFiles() []drift.Item {
 	return items
 }
 
-// FilesBatch returns the write of hoist apply --prune, and the items that have drift. The external tests use it too.
+// FilesBatch returns the write of hoist apply --prune --keep-drift=false, and the items that have drift. The external tests use it too.
 func FilesBatch(state *fsm.State, env *fsm.Environment, files fsm.Content) (fsm.Batch, []drift.Item) {
 	scope := model.Scope{Tenant: env.Tenant(), Environment: env.Key()}
-	merged, items := state.MergeFiles(env, files, drift.Options{Prune: true})
+	merged, items := state.MergeFiles(env, files, drift.Options{Prune: true, Overwrites: true})
 	batch := fsm.Batch{Scope: scope, Since: env.Revision(), Files: true, Commands: fsm.Diff(scope, env, merged, true)}
 	var record drift.Record
 	for _, it := range items {

@@ -42,7 +42,7 @@ func TestImpact_FollowsDependenciesOnEveryServer(t *testing.T) {
 		f.node.Write(t, fsm.PutSegment{Scope: apitest.DevScope, Segment: &evaluator.Segment{Key: "beta"}})
 		flags := []string{flagServingOff("search", ruleServingOnIf(`{"operator":"segment","values":["beta"]}`)),
 			flagServingOff("ranking", ruleServingOnIf(`{"attribute":"search","operator":"prerequisite","values":["on"]}`))}
-		request := &hoistv1.DiffRequest{Prune: true, Manifest: &hoistv1.Manifest{
+		request := &hoistv1.DiffRequest{Force: true, Prune: true, Manifest: &hoistv1.Manifest{
 			Segments: [][]byte{[]byte(`{"key":"beta","rules":[{"if":[{"attribute":"plan","operator":"in","values":["pro"]}]}]}`)}}}
 		for _, flag := range flags {
 			f.node.PutFlagJSON(t, flag)
@@ -108,7 +108,7 @@ func TestImpact_IncludesOnlyContextsThatOptedIn(t *testing.T) {
 			}
 			time.Sleep(time.Minute)
 
-			got, want := f.diffImpact("a", &hoistv1.DiffRequest{Prune: true}), map[string]uint32{"sdk": 1, "at-sampling-edge": 1}
+			got, want := f.diffImpact("a", &hoistv1.DiffRequest{Force: true, Prune: true}), map[string]uint32{"sdk": 1, "at-sampling-edge": 1}
 			if noPreview {
 				clear(want)
 			}
@@ -129,7 +129,7 @@ func TestImpact_FollowsPreviewPermissions(t *testing.T) {
 			Address: web.URL, Token: n.CreateToken(t, string(role), model.Grant{Role: role}),
 		})
 		require.NoError(t, err)
-		got, err := api.Manifests.Diff(t.Context(), &hoistv1.DiffRequest{Prune: true, Impact: true})
+		got, err := api.Manifests.Diff(t.Context(), &hoistv1.DiffRequest{Force: true, Prune: true, Impact: true})
 		if examples < 0 {
 			require.Equal(t, connect.CodePermissionDenied, connect.CodeOf(err))
 			continue

@@ -375,7 +375,7 @@ func TestReplay_RebuildsInterruptedLargeWrite(t *testing.T) {
 	}
 	for name, e := range map[string]writeRequest{
 		"import": restCall("POST", configsPath+"/import", `{"items":[`+strings.Join(items, ",")+`]}`),
-		"apply":  connectCall("ManifestService/Apply", `{"environment":"dev","manifest":{"flags":[`+strings.Join(flags, ",")+`]}}`),
+		"apply":  connectCall("ManifestService/Apply", `{"environment":"dev","force":true,"manifest":{"flags":[`+strings.Join(flags, ",")+`]}}`),
 	} {
 		t.Run(name, func(t *testing.T) {
 			w := newPopulatedNodePair(t)

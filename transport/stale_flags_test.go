@@ -113,7 +113,7 @@ func TestWarnings_LargePruneSeesLatestEvaluations(t *testing.T) {
 			f.evaluateAsApplication("shop", "a", fmt.Sprint("f", 988+i), `{}`)
 		}
 		done, err := hoistv1connect.NewManifestServiceClient(f.network.httpClient, "http://a").Apply(t.Context(),
-			&hoistv1.ApplyRequest{Prune: true})
+			&hoistv1.ApplyRequest{Force: true, Prune: true})
 		require.NoError(t, err)
 		warnings := withoutPartialDataWarning(done.GetReceipt().GetWarnings())
 		require.Len(t, warnings, 11)

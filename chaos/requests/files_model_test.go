@@ -35,6 +35,11 @@ func splitValueKey(key string) (item, part, name string) {
 	return item, part, name
 }
 
+func itemOf(key string) string {
+	item, _, _ := splitValueKey(key)
+	return item
+}
+
 // withEdit returns the values with what has changed from before to after.
 func (v valueSet) withEdit(before, after valueSet) valueSet {
 	edited := maps.Clone(v)

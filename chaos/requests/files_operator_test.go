@@ -47,10 +47,10 @@ func (h *gitHistory) applyWithOperator() (reports []string, failed bool) {
 	if _, review := h.approve(status); h.isProtected {
 		reports, status = append(reports, review), h.awaitStatusOtherThan("WaitingForApproval")
 	}
-	require.Regexp(h.t, "^(Applied|Reverted):", status)
+	require.Regexp(h.t, "^(Applied|Reverted|Conflict):", status)
+	h.outcome = status
 	events := "/api/v1/namespaces/" + h.environment + "/events"
-	return append(reports, k.Kubectl(h.t, "", "delete", "--raw", events)), strings.HasPrefix(status,
-		"Reverted") // it prints what it deletes
+	return append(reports, k.Kubectl(h.t, "", "delete", "--raw", events)), !strings.HasPrefix(status, "Applied") // it prints what it deletes
 }
 
 // awaitStatusOtherThan returns the reason and the message of the FlagSet's current generation, once it has another reason.

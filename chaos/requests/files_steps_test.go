@@ -44,7 +44,7 @@ func (h *gitHistory) step() {
 		h.export()
 	case choice == 10:
 		h.disableInEmergency(h.choose(variantFlags...))
-	case choice == 11 && h.keepsDrift: // without the option, a hotfix is a commit like any other
+	case choice == 11 && h.isPipeline: // without the option, a hotfix is a commit like any other
 		h.applyHotfix(h.choose(variantFlags...))
 	case choice == 12 && h.beforeReverted == nil:
 		h.mergeAndRevertApply()
@@ -73,7 +73,7 @@ func (h *gitHistory) withRandomValue(values valueSet, key string) valueSet {
 // noteDrift records that a write sets a value, and returns a unique reason for that write.
 func (h *gitHistory) noteDrift(key, value string) (reason string) {
 	h.counter++
-	h.live[key], h.drift[key] = value, fmt.Sprintf("reason-%d.", h.counter)
+	h.live[key], h.drift[key], h.isEditedLive[itemOf(key)] = value, fmt.Sprintf("reason-%d.", h.counter), true
 	return h.drift[key]
 }
 
@@ -111,10 +111,10 @@ func (h *gitHistory) editLive(key string) {
 	h.checkAuthorWarned(key, output)
 }
 
-// checkAuthorWarned checks that a write has a warning if, and only if, the next apply overwrites it. A failure does not end the history.
+// checkAuthorWarned checks that a write has a warning if, and only if, a FlagSet overwrites it. A failure does not end the history.
 func (h *gitHistory) checkAuthorWarned(key, output string) {
-	isWarned := strings.Contains(output, "overwrite this write") || strings.Contains(output, "overwrites this write")
-	isOverwritten := !h.keepsDrift && h.live[key] != h.head()[key] && (key != "extra/value" || h.head()[key] != "")
+	isWarned := strings.Contains(output, "overwrite this write")
+	isOverwritten := h.kubernetes != nil && !h.keepsDrift && h.live[key] != h.head()[key] && (key != "extra/value" || h.head()[key] != "")
 	// hoist cannot know how the files are applied after a hotfix, and a rule that returns may be in another position.
 	if isWarned != isOverwritten && (isOverwritten || !h.isAfterHotfix && !strings.Contains(key, "/rule/")) {
 		h.t.Errorf("VIOLATION: wrong warning: warned %t, overwritten %t", isWarned, isOverwritten)
@@ -135,7 +135,7 @@ func (h *gitHistory) completeRollout(flag string) {
 	variant := h.choose(slices.DeleteFunc(slices.Clone(variantKeys), func(v string) bool { return v == h.live[key] })...)
 	h.mustRun(operator, "rollout", "start", "-f", h.writePlan(flag, variant))
 	h.mustRun(operator, "rollout", "promote", flag, "--full", "--reason", "verified")
-	h.live[key], h.drift[key] = variant, namedRollout
+	h.live[key], h.drift[key], h.isEditedLive[flag] = variant, namedRollout, true
 }
 
 // releaseAndExport completes a rollout of each flag, and exports the results as the warnings advise. One flag then gets its next version,
@@ -177,7 +177,9 @@ func (h *gitHistory) revertCommit() {
 
 // mergeAndRevertApply merges an edit of "limits", whose apply a guard or an operator then reverts.
 func (h *gitHistory) mergeAndRevertApply() {
-	h.merge(h.head()) // so that the next apply writes nothing else
+	if h.merge(h.head()); h.keepsDrift && h.live.limitsJSON() != h.head().limitsJSON() { // so that the next apply writes just this edit
+		h.export()
+	}
 	key, before, live := "limits/field/"+h.choose("x", "y"), h.head(), h.live
 	commit := h.withRandomValue(before, key)
 	if h.kubernetes != nil || h.random.IntN(2) == 0 {
@@ -185,10 +187,12 @@ func (h *gitHistory) mergeAndRevertApply() {
 		h.mustRun(operator, "flag", "undo", "limits", "--comment", "errors")
 	} else {
 		h.commit(commit)
+		h.record = h.record.withLimitsOf(commit)
 		h.applyWithPipeline("--guard", "1s")
 		require.Eventually(h.t, func() bool { return maps.Equal(live.results(), h.modelledResults()) }, time.Minute, 100*time.Millisecond)
 	}
 	h.live, h.beforeReverted, h.drift[key] = live, before, "limits was reverted"
+	h.isEditedLive["limits"] = true
 }
 
 func (h *gitHistory) commit(files valueSet) {
@@ -201,34 +205,33 @@ func (h *gitHistory) headContent() object {
 	return h.head().content(fmt.Sprint("commit ", len(h.commits)))
 }
 
-// expectedAfter returns the environment after the merge of a commit, and whether its job must fail.
-func (h *gitHistory) expectedAfter(files valueSet) (expected valueSet, fails bool) {
-	previous := h.head()
-	switch {
-	case !h.keepsDrift:
-		expected = maps.Clone(files)
-		for key, name := range h.drift {
-			isUnmanaged := h.kubernetes != nil && key == "extra/value" && files[key] == "" // the operator prunes only its own items
-			if (name == namedRollout || isUnmanaged) && files[key] == previous[key] {
-				expected[key] = h.live[key]
-			}
+// expectedAfterOverwrite returns the environment after the merge of a commit that does not keep drift.
+func (h *gitHistory) expectedAfterOverwrite(files valueSet) valueSet {
+	expected := maps.Clone(files)
+	for key, name := range h.drift {
+		isUnmanaged := h.kubernetes != nil && key == "extra/value" && files[key] == "" // the operator prunes only its own items
+		if (name == namedRollout || isUnmanaged) && files[key] == h.record[key] {
+			expected[key] = h.live[key]
 		}
-		return expected, false
-	case h.beforeReverted != nil && files.limitsJSON() != previous.limitsJSON():
-		return h.live.withEdit(previous.withLimitsOf(h.beforeReverted), files), false
 	}
-	return h.live.withEdit(previous, files), h.beforeReverted != nil
+	return expected
 }
 
 // merge commits and applies files, and checks what is served and reported. It returns the reports.
 func (h *gitHistory) merge(files valueSet) []string {
-	expected, mustFail := h.expectedAfter(files)
 	before := h.live
 	h.commit(files)
 	reports, failed := h.applyHead()
-	h.live = expected
+	withheld := h.withheldItems()
+	require.Equal(h.t, len(withheld) > 0, failed, "VIOLATION: only a withheld item fails the job")
+	if h.keepsDrift {
+		h.checkWithheld(files, withheld)
+		h.live, h.record = h.expectedAfterKeeping(files, withheld)
+	} else {
+		h.live, h.record = h.expectedAfterOverwrite(files), files
+	}
+	expected := h.live
 	h.requireLiveServed("the merge did not change exactly what its commit changed")
-	require.Equal(h.t, mustFail, failed, "VIOLATION: only a reverted item fails the job")
 	for _, key := range slices.Sorted(maps.Keys(h.drift)) {
 		for _, report := range reports {
 			if before[key] != expected[key] && !strings.Contains(report, h.drift[key]) {
@@ -239,7 +242,7 @@ func (h *gitHistory) merge(files valueSet) []string {
 			delete(h.drift, key)
 		}
 	}
-	if !mustFail {
+	if !withheld["limits"] {
 		h.beforeReverted = nil
 	}
 	return reports
@@ -256,16 +259,17 @@ func (h *gitHistory) applyHead() (reports []string, failed bool) {
 // applyWithPipeline runs the commands of the example pipelines.
 func (h *gitHistory) applyWithPipeline(applyOptions ...string) (reports []string, failed bool) {
 	options := []string{h.folder, "--prune"}
-	if h.keepsDrift {
-		options = append(options, "--keep-drift")
+	if h.isPipeline || !h.keepsDrift {
+		options = append(options, fmt.Sprint("--keep-drift=", h.keepsDrift))
 	}
 	comment, code := h.run(editors[0], slices.Concat([]string{"diff", "-o", "markdown"}, options)...)
-	require.Contains(h.t, []int{0, exitDifferent}, code)
+	require.Contains(h.t, []int{0, exitDifferent, exitConflict, exitReverted}, code)
 	if h.isProtected {
 		options = append(options, "--supersede")
 	}
 	job, review, code := h.write(slices.Concat([]string{"apply"}, options, applyOptions)...)
-	require.Contains(h.t, []int{0, exitReverted}, code)
+	require.Contains(h.t, []int{0, exitConflict, exitReverted}, code)
+	h.outcome = job
 	if reports = []string{comment, job}; h.isProtected {
 		reports = append(reports, review)
 	}
@@ -283,6 +287,7 @@ func (h *gitHistory) export() {
 	}
 
 	h.commits, h.drift, h.beforeReverted = append(h.commits, maps.Clone(h.live)), map[string]string{}, nil
+	h.record, h.isEditedLive = h.head(), map[string]bool{}
 	_, failed := h.applyHead()
 	require.False(h.t, failed)
 	require.Equal(h.t, served, h.served(h.environment, manyUsers(), true), "VIOLATION: merging an export changed results")

@@ -31,11 +31,15 @@ type gitHistory struct {
 	environment, folder     string
 	healthyMetric           string // a URL
 	isProtected, keepsDrift bool
+	isPipeline              bool            // it passes --keep-drift, although that is the default
 	kubernetes              *flagSetCluster // nil if a pipeline applies the files
 
-	commits []valueSet // the last one is the head of the branch
-	live    valueSet
-	drift   map[string]string // for each value that another write has set, the text by which hoist must name that write
+	commits      []valueSet // the last one is the head of the branch
+	live         valueSet
+	record       valueSet          // the head, without the edits that are withheld
+	isEditedLive map[string]bool   // by item, since the last export
+	outcome      string            // the output of the last job, or the status of the FlagSet
+	drift        map[string]string // for each value that another write has set, the text by which hoist must name that write
 	// beforeReverted is the commit before the one whose apply of "limits" is still reverted, or nil.
 	beforeReverted valueSet
 	isAfterHotfix  bool // the last apply was a hotfix
@@ -82,7 +86,8 @@ func runHistories(t *testing.T, kubernetes *flagSetCluster) {
 func startHistory(t *testing.T, s *server, seed uint64, kubernetes *flagSetCluster) *gitHistory {
 	h := &gitHistory{t: t, server: s, random: rand.New(rand.NewPCG(seed, 1)), environment: fmt.Sprint("git-", seed), folder: t.TempDir(),
 		keepsDrift: seed&2 != 0, kubernetes: kubernetes, commits: []valueSet{initialValues()}, live: initialValues(),
-		drift: map[string]string{}}
+		record: initialValues(), drift: map[string]string{}, isEditedLive: map[string]bool{}}
+	h.isPipeline = h.keepsDrift && (seed&5 != 1 || kubernetes != nil)
 	metric := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { fmt.Fprint(w, 0) }))
 	t.Cleanup(metric.Close)
 	h.healthyMetric = metric.URL

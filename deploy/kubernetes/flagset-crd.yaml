@@ -54,7 +54,7 @@ spec:
                   description: Delete a flag or segment in hoist when it is removed from this FlagSet, and all of them when the FlagSet is deleted, unless that happens with its namespace or this CRD.
                   type: boolean
                 keepDrift:
-                  description: Write only what the spec has changed since it was last applied, so that edits in hoist stay.
+                  description: Write only what the spec has changed since it was last applied, so that edits in hoist stay. The default is true. With false, the operator overwrites them.
                   type: boolean
                 suspend:
                   description: Write nothing to hoist while this is true.

@@ -58,9 +58,9 @@ func TestWrite_StartsFromAcknowledgedState(t *testing.T) {
 	for name, c := range map[string]struct{ path, body, want string }{
 		"import": {"/api/v1/config/configs/import", configImport, `"changed":1`},
 		"toggle": {"/api/v1/config/feature-flags/late/toggle", `{}`, `"enabled":true`},
-		"prune":  {hoistv1connect.ManifestServiceApplyProcedure, `{"manifest":{},"prune":true}`, `"late"`},
+		"prune":  {hoistv1connect.ManifestServiceApplyProcedure, `{"manifest":{},"prune":true,"force":true}`, `"late"`},
 		"change request": {hoistv1connect.ManifestServiceApplyProcedure,
-			`{"manifest":{},"prune":true,"write":{"changeTitle":"prune"}}`, `"changeId"`},
+			`{"manifest":{},"prune":true,"force":true,"write":{"changeTitle":"prune"}}`, `"changeId"`},
 		"kill by tag": {hoistv1connect.FlagServiceKillProcedure, `{"tag":"new"}`, `"late"`},
 		"dry run":     {hoistv1connect.FlagServiceKillProcedure, `{"key":"late","write":{"dryRun":true}}`, `"changed"`},
 	} {

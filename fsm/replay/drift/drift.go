@@ -18,9 +18,16 @@ const (
 	WarningKept        = "kept"
 	WarningOverwritten = "overwritten"
 	WarningReverted    = "reverted"
-	WarningEnded       = "ended" // not drift: the files list a key whose end date has passed
-	WarningDated       = "dated" // not drift: the files newly list a key whose stored end date remains
+	WarningConflict    = "conflict" // the item is withheld, because it would undo a write that its author has not seen
+	WarningStale       = "stale"    // the item is withheld, because it would only put back what another author has applied
+	WarningEnded       = "ended"    // not drift: the files list a key whose end date has passed
+	WarningDated       = "dated"    // not drift: the files newly list a key whose stored end date remains
 )
+
+// IsWithheld reports whether a warning of a kind names an item that the apply leaves out. The caller must treat that as a failure.
+func IsWithheld(kind string) bool {
+	return kind == WarningReverted || kind == WarningConflict || kind == WarningStale
+}
 
 // CodeOverwritesDrift is the code of the warning about overwritten drift in a receipt or on a change request.
 const CodeOverwritesDrift = "overwrites-drift"
@@ -28,7 +35,7 @@ const CodeOverwritesDrift = "overwrites-drift"
 // Applier describes how files are applied. The zero value is "hoist apply" without options. It is part of the log.
 type Applier struct {
 	Source     string `json:"source,omitzero"`     // such as "FlagSet shop/checkout"; a named source always applies all of its items
-	KeepsDrift bool   `json:"keepsDrift,omitzero"` // the apply writes only what the files have changed
+	KeepsDrift bool   `json:"keepsDrift,omitzero"` // a pipeline, to which the applies of others are drift too
 	IsOneTime  bool   `json:"isOneTime,omitzero"`  // no further apply is expected, as after an import
 }
 
@@ -53,19 +60,31 @@ type Entry struct {
 // Options are the options of an apply or a diff.
 type Options struct {
 	Applier
-	Actor        model.Actor // its scope limits what is recorded and pruned
-	Prune, Force bool
+	Actor         model.Actor // its scope limits what is recorded and pruned
+	Prune, Force  bool
+	Overwrites    bool              // all drift except automatic writes
+	UndoesApplies bool              // the author confirms that the files put back what others have applied
+	Exports       map[string]Export // by node
 
 	Now           int64 // unix ms; the keys whose end dates have passed by then are left out
 	OmitsEndDates bool  // the client does not know end dates, so their absence from the files removes none
 }
 
+// Export identifies the state of an environment from which an item was copied into its file.
+type Export struct {
+	Revision uint64
+}
+
+// Keeps reports whether the apply writes only what the files have changed.
+func (o Options) Keeps() bool { return !o.Force && !o.Overwrites }
+
 // Item is the result of merging one flag, segment, schedule or template with the files.
 type Item struct {
-	Node        string
-	Kept        []Write // the drift that stays, newest first
-	Overwritten []Write // the drift that the files undo, newest first
-	Reverts     []Write // the reverts of an apply because of which the item is not written
+	Node             string
+	Kept             []Write // the drift that stays, newest first
+	Overwritten      []Write // the drift that the files undo, newest first
+	Reverts          []Write // the reverts of an apply because of which the item is not written
+	Conflicts, Stale []Write // likewise; see WarningConflict and WarningStale
 
 	Ended   map[string]string // the end dates because of which keys of the files are left out
 	Revived map[string]string // the past dates of the expired keys that the files add again without a date
@@ -119,13 +138,12 @@ type Value struct {
 	Before, After string // JSON; empty if the part is absent
 }
 
-// Departure is an item in which the next apply will overwrite a write.
+// Departure is an item in which a named source that does not keep drift will overwrite a write.
 type Departure struct {
 	Node     string
 	Source   string // see Applier.Source
 	Revision uint64 // of the last write to a flag or segment
 	Disables bool   // the write disables a flag that is not killed, or one of its rules
-	HadDrift bool   // the next apply would already have overwritten the previous write
 }
 
 // ScheduleNode returns the node of the file-defined schedule of a flag's default, or of a rule if that is not empty.

@@ -41,7 +41,7 @@ func AfterRevert(g *model.Guard) string {
 	if g.SecondStage || wasFailingBefore(g) && g.Suspect == "" {
 		return "find out which release or outage caused the failure, and repeat this write if it was not the cause"
 	}
-	const fix = "fix the change before you repeat it; if it came from flag files, revert the commit, or the next apply repeats it"
+	const fix = "fix the change before you repeat it; if it came from flag files, revert the commit too"
 	if g.Concurrent != "" {
 		return "check the other releases if the metric keeps failing. If it recovers, " + fix
 	}

@@ -46,7 +46,7 @@ func TestEnableFlag_RejectsFlagThatScheduleHolds(t *testing.T) {
 
 func TestDriftWarnings_AppearIfStartEnablesFlagThatFilesDisable(t *testing.T) {
 	t.Parallel()
-	const warning = "flag checkout" + comesFromFiles
+	const warning = "FlagSet shop/a manages flag checkout, and will overwrite this write; make the same edit there"
 	for name, c := range map[string]struct{ files, edit, want string }{
 		"disabled in the files":  {checkoutDisabled, "", warning},
 		"edited after the apply": {checkoutDisabled, checkoutDisabledWithOff, warning},
@@ -58,7 +58,9 @@ func TestDriftWarnings_AppearIfStartEnablesFlagThatFilesDisable(t *testing.T) {
 			t.Parallel()
 			f := newFixture(t)
 			if c.files != "" {
-				f.mustApplyFiles(dev, manifestOfFlags(checkoutFlagWith(t, c.files)))
+				_, err := f.Manifests.Apply(t.Context(), f.request(f.admin),
+					&hoistv1.ApplyRequest{Source: "FlagSet shop/a", Manifest: manifestOfFlags(checkoutFlagWith(t, c.files))})
+				require.NoError(t, err)
 			}
 			if c.edit != "" {
 				f.mustPut(dev, checkoutFlagWith(t, c.edit))
@@ -81,7 +83,7 @@ func TestManifestApply_NamesStartThatItCannotOverwrite(t *testing.T) {
 	files := manifestOfFlags(checkoutFlagWith(t, checkoutDisabled))
 	f.mustApplyFiles(dev, files)
 	f.accepted(f.startEnabling())
-	_, err := f.Manifests.Apply(t.Context(), f.request(f.admin), &hoistv1.ApplyRequest{Manifest: files})
+	_, err := f.Manifests.Apply(t.Context(), f.request(f.admin), &hoistv1.ApplyRequest{Manifest: files, OverwriteDrift: true})
 	require.ErrorContains(t, err, "to update the files: hoist export")
 	f.applyKeepingDrift(manifestOfFlags(withName(checkoutFlagWith(t, checkoutDisabled))))
 	require.True(t, f.storedFlag(dev, "checkout").Enabled)

@@ -155,7 +155,7 @@ func TestEndDates_LostWithDeletedFlag(t *testing.T) {
 				f.mustPut(dev, datedFlag(t, nil))
 			}
 			f.upgrade()
-			unchanged := &hoistv1.ApplyRequest{Environment: dev.Environment, Manifest: manifestOfFlags(trialFlag(t, `"acme","globex"`))}
+			unchanged := &hoistv1.ApplyRequest{OverwriteDrift: true, Manifest: manifestOfFlags(trialFlag(t, `"acme","globex"`))}
 			_, err := f.Manifests.Apply(t.Context(), f.request(f.admin), unchanged)
 			require.Empty(t, f.servedKeys())
 			requireRejected(t, err, model.KindConflict, "the date none")

@@ -39,7 +39,7 @@ func (f *fixture) servedTiers() string {
 
 func (f *fixture) tryKeepingDrift(m *hoistv1.Manifest, options ...*writeOptions) (*hoistv1.ApplyResponse, error) {
 	return f.Manifests.Apply(f.t.Context(), f.request(f.admin, options...),
-		&hoistv1.ApplyRequest{Manifest: m, Prune: true, KeepDrift: true})
+		&hoistv1.ApplyRequest{Manifest: m, Prune: true, KeepDrift: true, KnowsConflicts: true})
 }
 
 // applyKeepingDrift applies files to dev with pruning, and returns the warnings. It also checks that a snapshot holds the records.
@@ -99,14 +99,14 @@ func TestManifestApply_MergesWithRecord(t *testing.T) {
 	for name, tc := range map[string]struct{ steps, serves, warnings string }{
 		"unchanged files":            {"merge a a, edit b a, merge a a", "b a", `^kept: drift is kept in 1 item: flag tier;.*$`},
 		"another value":              {"merge a a, edit b a, merge a c", "b c", `^kept: flag tier was changed by admin.*edit b a.*$`},
-		"the same value":             {"merge a a, edit b a, merge c a", "c a", `^overwritten: .*edit b a.*the default "b" → "c"$`},
+		"the same value":             {"merge a a, edit b a, merge c a", "b a", `^conflict: .*edit b a.*the default "b" → "c"$`},
 		"each write is named":        {"plain a a, edit b a, edit c a, edit c b, plain a a", "a a", `^.*edit c b.*\n.*edit c a.*$`},
-		"one rule ID":                {"merge a, edit a b, merge a c", "a c", `^overwritten: .*rule "pro"`},
+		"one rule ID":                {"merge a, edit a b, merge a c", "a b", `^conflict: .*rule "pro"`},
 		"edit after an export":       {"merge a a, edit b a, edit a a, merge a c, merge b c", "b c", `^overwritten: .*edit a a.*"a" → "b"$`},
 		"undo after an export":       {"plain a a, edit b a, undo, plain b a", "b a", `^overwritten: flag tier was reverted`},
 		"deletion after an export":   {"edit a a, delete, merge a a", "a a", `^overwritten: flag tier was deleted`},
 		"removed rule":               {"merge a b, edit a, describe a b, describe a b", "a", `^kept.*$`},
-		"edit of a removed rule":     {"merge a b, edit a, describe a c", "a c", `^overwritten: .*rule "pro" is added$`},
+		"edit of a removed rule":     {"merge a b, edit a, describe a c", "a", `^conflict: .*rule "pro" is added$`},
 		"hotfix after an export":     {"merge a a, edit b a, plain a a, merge b a", "b a", `^overwritten.*$`},
 		"no record":                  {"edit b a, merge a a", "a a", `^overwritten: flag tier was created by admin`},
 		"revert of an export":        {"merge a a, edit b a, request b a, merge a a", "a a", `^$`},
@@ -124,8 +124,9 @@ func TestManifestApply_MergesWithRecord(t *testing.T) {
 		"item of a user":             {"edit a a, drop", "a a", `^kept`},
 		"pruned edit":                {"merge a a, edit b a, drop", "", `^overwritten: .*edit b a.*pruned$`},
 		"reverted apply":             {"merge a a, merge b a, undo, describe b a", "a a", `^reverted: .*edit: the default "a" → "b"$`},
-		"corrected apply":            {"merge a a, merge b a, undo, merge b a, merge b c", "b c", `^overwritten: .*reverted.*"a" → "b"$`},
-		"withdrawn apply":            {"merge a a, edit c a, merge b a, undo, merge a a, merge a a", "c a", `^kept.*$`},
+		"corrected apply":            {"merge a a, merge b a, undo, merge b a, merge c a", "c a", `^overwritten: .*reverted.*"a" → "c"$`},
+		"unrelated edit":             {"merge a a, merge b a, undo, merge b c", "a a", `^reverted`},
+		"withdrawn apply":            {"merge a a, edit a c, merge b a, undo, merge a a, merge a a", "a c", `^kept.*$`},
 		"repeated apply":             {"merge a a, merge b a, undo, plain b a, merge b a", "b a", `^$`},
 		"reverted prune":             {"merge a a, drop, undo, drop", "a a", `^reverted`},
 		"undo of an exported edit":   {"merge a a, edit b a, merge b a, undo, merge b a", "a a", `^kept.*$`},
@@ -261,16 +262,13 @@ func TestManifestApply_KeepsKeysOfSegmentThatExceedsLogEntry(t *testing.T) {
 	}
 }
 
-const comesFromFiles = " comes from flag files, and their next apply without --keep-drift overwrites this write; " +
-	"to update the files: hoist export -f FOLDER"
-
 func TestDriftWarnings_NameTheNextApplyOnlyIfItOverwrites(t *testing.T) {
 	t.Parallel()
 	for name, tc := range map[string]struct {
 		apply *hoistv1.ApplyRequest
 		want  string
 	}{
-		"files":      {&hoistv1.ApplyRequest{}, "flag tier" + comesFromFiles},
+		"files":      {&hoistv1.ApplyRequest{}, ""},
 		"operator":   {&hoistv1.ApplyRequest{Source: "FlagSet shop/tier"}, "FlagSet shop/tier manages flag tier, and will overwrite this write; make the same edit there"},
 		"kept drift": {&hoistv1.ApplyRequest{KeepDrift: true}, ""},
 		"import":     {&hoistv1.ApplyRequest{OneTime: true}, ""},

@@ -17,7 +17,7 @@ import (
 func (f *fixture) divergingRequests(scope model.Scope, files ...*evaluator.Flag) []string {
 	f.t.Helper()
 	out, err := f.Manifests.Diff(f.t.Context(), f.state(), f.admin,
-		&hoistv1.DiffRequest{Environment: scope.Environment, Manifest: manifestOfFlags(files...)})
+		&hoistv1.DiffRequest{Environment: scope.Environment, Manifest: manifestOfFlags(files...), OverwriteDrift: true})
 	require.NoError(f.t, err)
 	return linesWith(manifestWarningLines(out.GetWarnings()), "request: ")
 }

@@ -35,16 +35,16 @@ func manifestRecords(documents ...string) (records [][]byte) {
 // mustApplyFiles applies a copy of the manifest as the admin.
 func (f *fixture) mustApplyFiles(scope model.Scope, m *hoistv1.Manifest, options ...*writeOptions) *hoistv1.ApplyResponse {
 	f.t.Helper()
-	r := &hoistv1.ApplyRequest{Environment: scope.Environment, Manifest: proto.CloneOf(m)}
+	r := &hoistv1.ApplyRequest{Environment: scope.Environment, Manifest: proto.CloneOf(m), OverwriteDrift: true}
 	out, err := f.Manifests.Apply(f.t.Context(), f.request(f.admin, options...), r)
 	require.NoError(f.t, err)
 	return out
 }
 
-// pruneFiles applies a manifest to dev with pruning, and returns the warnings.
+// pruneFiles applies a manifest to dev with pruning, overwrites drift, and returns the warnings.
 func (f *fixture) pruneFiles(caller auth.Caller, m *hoistv1.Manifest) []string {
 	f.t.Helper()
-	out, err := f.Manifests.Apply(f.t.Context(), f.request(caller), &hoistv1.ApplyRequest{Manifest: m, Prune: true})
+	out, err := f.Manifests.Apply(f.t.Context(), f.request(caller), &hoistv1.ApplyRequest{Manifest: m, Prune: true, OverwriteDrift: true})
 	require.NoError(f.t, err)
 	return manifestWarningLines(out.GetWarnings())
 }
@@ -239,8 +239,8 @@ func TestManifestApply_KeepsVariantOfCompletedRollout(t *testing.T) {
 	apply := func(fields string) []string {
 		return manifestWarningLines(f.mustApplyFiles(dev, manifestOfFlags(checkoutFlagWith(t, fields))).GetWarnings())
 	}
-	requireLines(t, 1, linesWith(apply(checkoutServingOff), "is kept. "), "kept: flag checkout serves on since rollout "+id+" completed")
-	requireLines(t, 1, apply(checkoutDisabledWithOff), "is kept, but no user gets it, because the files disable the flag. ")
+	requireLines(t, 1, linesWith(apply(checkoutServingOff), "is kept; "), "kept: flag checkout serves on since rollout "+id+" completed")
+	requireLines(t, 1, apply(checkoutDisabledWithOff), "is kept, but no user gets it, because the files disable the flag; ")
 }
 
 func TestManifestDiff_ReviewsChangesWithoutWriting(t *testing.T) {

@@ -218,7 +218,7 @@ func TestScheduleWarnings_OmitSchedulesThatHideNothing(t *testing.T) {
 	f.putFlags(dev, booleanFlag(t, "checkout"), decodeFlag(t, titleConfig))
 	runScheduleNow(f, operations.ScheduleRequest{Flag: "title", Action: "SET_VALUE", Value: new(evaluator.String("new"))})
 	out, err := f.Manifests.Diff(t.Context(), f.state(), f.admin,
-		&hoistv1.DiffRequest{Environment: "dev", Manifest: &hoistv1.Manifest{Flags: [][]byte{booleanFlag(t, "title").Canonical()}}})
+		&hoistv1.DiffRequest{Environment: "dev", Manifest: manifestOfFlags(booleanFlag(t, "title")), Force: true})
 	require.NoError(t, err)
 	for _, w := range out.GetWarnings() {
 		require.NotEqual(t, "scheduled", w.GetKind(), "the files declare a flag instead of the config")

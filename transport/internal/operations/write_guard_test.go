@@ -304,7 +304,7 @@ func TestRepeatedWrite_PruneReportsGuardOfDeletion(t *testing.T) {
 	f, _ := newGuardedFixture(t)
 	prune := func(prune bool) *hoistv1.Receipt {
 		out, err := f.Manifests.Apply(t.Context(), f.request(f.admin, guardedWrite()),
-			&hoistv1.ApplyRequest{Manifest: manifestOfFlags(booleanFlag(t, "beta")), Prune: prune})
+			&hoistv1.ApplyRequest{Manifest: manifestOfFlags(booleanFlag(t, "beta")), Prune: prune, OverwriteDrift: true})
 		require.NoError(t, err)
 		return out.GetReceipt()
 	}

@@ -78,7 +78,7 @@ const (
 	SplitInRule      Code = phrase.CodeSplitInRule    // a rollout controls the default, although the percentage is in a rule
 	DuringFreeze     Code = "during-freeze"           // the write can give a frozen flag to more users
 	RejectedBefore   Code = "rejected-before"         // a request repeats an edit that a reviewer has rejected
-	DiffersFromFiles Code = "differs-from-files"      // the next apply of flag files will overwrite the write
+	DiffersFromFiles Code = "differs-from-files"      // a FlagSet that does not keep drift will overwrite the write
 	OverwritesDrift  Code = drift.CodeOverwritesDrift // a request from flag files undoes a write
 	UndoesWrite      Code = phrase.CodeUndoesWrite    // a promotion undoes a write in its target
 )

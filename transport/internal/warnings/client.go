@@ -143,7 +143,7 @@ func (checker *Checker) Review(ctx context.Context, preview *changereview.Previe
 		notes := scheduleNotesOf(state, apply)
 		warnings = slices.Concat(undoWarnings(state.UndoRisksOf(apply)), notes.resumed, notes.stopped)
 	}
-	warnings = append(markAuthorWarnings(previewDriftWarnings(preview, maxReviewedDrift)), warnings...)
+	warnings = append(previewDriftWarnings(preview, maxReviewedDrift), warnings...)
 	warnings = slices.Concat(
 		previewFailureWarnings(preview),
 		rejectedEditWarnings(env, c),

@@ -46,8 +46,6 @@ func deferCommands(list problem.List, id string, startsLater bool) problem.List 
 		startsWith := func(prefix string) bool { return strings.HasPrefix(p.Command, prefix) }
 		switch {
 		case p.Code == problem.DiffersFromFiles && !startsLater: // it offers a kill for an incident, which cannot wait for approval
-		case p.Code == problem.DiffersFromFiles && p.Command == exportCommand: // an export has only what is stored
-			list[i] = p.WithCommand("to update the files once it has run", exportCommand)
 		case id != "" && (startsWith("hoist flag set ") || startsWith("hoist flag edit ")):
 			list[i].Command += " --edit-change " + id
 		case p.Code == problem.Reassigned && startsWith("hoist flag restore ") && id != "":

@@ -15,8 +15,6 @@ import (
 // maxReviewedDrift limits the warnings about drift on a change request. A receipt has fewer, because REST returns them in headers.
 const maxReviewedDrift = 1000
 
-const exportCommand = "hoist export -f FOLDER"
-
 // driftWarnings compares a write, or the request that it leaves open, with the flag files. An apply has warnings of its own.
 func (*Checker) driftWarnings(_ context.Context, w *Write) problem.List {
 	after, exists := w.environmentIn(w.After)
@@ -28,17 +26,10 @@ func (*Checker) driftWarnings(_ context.Context, w *Write) problem.List {
 	if !ok {
 		return w.appliedDriftWarnings(before, after, nil)
 	}
-	var warnings problem.List
 	if changereview.IsPending(c) {
-		warnings = previewDriftWarnings(w.Preview.Of(w.After, after, c), maxFlagWarnings)
-	} else {
-		warnings = w.appliedDriftWarnings(before, after, c)
+		return previewDriftWarnings(w.Preview.Of(w.After, after, c), maxFlagWarnings)
 	}
-	// A promotion gets its content only in a later step.
-	if w.Target.Key == c.ID && c.Created != w.revision() && (c.Kind == fsm.ChangeEdit || c.Author.ID != w.Caller.Actor.ID) {
-		return markAuthorWarnings(warnings)
-	}
-	return warnings
+	return w.appliedDriftWarnings(before, after, c)
 }
 
 // appliedDriftWarnings compares a write that has taken effect with the flag files. c is its request, or nil.
@@ -85,16 +76,10 @@ func describeDrift(n *driftNamer, undone []drift.Item, departures []drift.Depart
 
 func departureWarning(d drift.Departure) problem.Problem {
 	kind, key, _ := strings.Cut(d.Node, "/")
-	warning := problem.New(problem.DiffersFromFiles,
-		"%s %s comes from flag files, and their next apply without --keep-drift overwrites this write", kind, key).
-		WithCommand("to update the files", exportCommand)
-	if d.Source != "" {
-		warning = problem.New(problem.DiffersFromFiles, "%s manages %s %s, and will overwrite this write", d.Source, kind, key).
-			WithRemedy("make the same edit there")
-	}
+	warning := problem.New(problem.DiffersFromFiles, "%s manages %s %s, and will overwrite this write", d.Source, kind, key).
+		WithRemedy("make the same edit there")
 	if d.Disables {
 		warning = warning.WithCommand("no apply ends a kill, so in an incident", "hoist flag kill "+key)
 	}
-	warning.IsInformational = isInformationalDeparture(d)
 	return warning.About(model.ObjectKind(kind), key)
 }

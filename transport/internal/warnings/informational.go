@@ -40,12 +40,6 @@ func markInformational(list problem.List, env *fsm.Environment, intent writeInte
 	return list
 }
 
-// isInformationalDeparture decides for a write that the next apply will overwrite. Only the first such write since an apply is shown,
-// unless it disables something, or a source such as a FlagSet overwrites it without any commit.
-func isInformationalDeparture(d drift.Departure) bool {
-	return d.HadDrift && !d.Disables && d.Source == ""
-}
-
 // isInformationalUndo decides for a write that a promotion undoes. While the promotion is reviewed, its item names the newest such write.
 func isInformationalUndo(isNewest, isExecuted bool) bool { return isNewest && !isExecuted }
 
@@ -72,17 +66,6 @@ func isInformationalSchedule(flag string, written map[string]bool, isLastingDrif
 func IsInformationalRequest(c *fsm.Change, items []string, written map[string]bool, isForced bool) bool {
 	isWritten := func(item string) bool { return written[strings.Replace(item, " ", "/", 1)] }
 	return !c.Files && (isForced || !slices.ContainsFunc(items, isWritten))
-}
-
-// markAuthorWarnings marks the warnings that only the author of a request acts on, for its later steps. It modifies the list and returns
-// it. A disable that an apply would undo, and an edit that a FlagSet overwrites, concern the approver too.
-func markAuthorWarnings(list problem.List) problem.List {
-	for i, p := range list {
-		if p.Code == problem.DiffersFromFiles && p.Command == exportCommand {
-			list[i].IsInformational = true
-		}
-	}
-	return list
 }
 
 // isInformationalUniform decides for rules that serve the same variant as the default. Users are often excluded before a launch.

@@ -111,7 +111,7 @@ func TestApplyAndDiff_NameRequestsThatLeaveFiles(t *testing.T) {
 		{"diff"}, {"diff", "--prune"}, {"apply", "--change", "files", "--dry-run"}, {"apply", "--prune", "--dry-run"}, {"apply"},
 	} {
 		var warnings string
-		got := runHoist(t, append(args, files, "-e", "staging", "-o", "json")...)
+		got := runHoist(t, append(args, files, "-e", "staging", "-o", "json", "--keep-drift=false")...)
 		assert.Contains(t, got.Stderr, named[len(named)-1]+` ("requested") would make flag b differ`, args)
 		assert.NotContains(t, got.Stderr, "would make flag a differ", "the apply does not write that flag")
 		for warning := range strings.Lines(got.Stdout) {

@@ -41,9 +41,10 @@ func TestApply_AgreesWithDiffAndExport(t *testing.T) {
 
 	mustRun(t, "flag", "create", "extra")
 	require.Empty(t, mustRun(t, "diff", "-f", shopExampleDir), "what the files do not name stays")
-	got = mustFail(t, failure.ExitDifferent, "1 difference", "diff", "-f", shopExampleDir, "--prune")
+	require.Empty(t, mustRun(t, "diff", "-f", shopExampleDir, "--prune"), "the files never had it")
+	got = mustFail(t, failure.ExitDifferent, "1 difference", "diff", "-f", shopExampleDir, "--prune", "--force")
 	require.Contains(t, got.Stdout, "- flag extra")
-	mustRun(t, "apply", "-f", shopExampleDir, "--prune")
+	mustRun(t, "apply", "-f", shopExampleDir, "--prune", "--force")
 	mustFail(t, failure.ExitNotFound, "extra", "flag", "get", "extra")
 
 	// diff reports the environment's revision, even if the changed flag has an older one.
@@ -73,18 +74,19 @@ func TestApply_WarnsAboutNewerChanges(t *testing.T) {
 	mustRun(t, "rollout", "promote", strings.TrimSpace(mustRun(t, "rollout", "list", "-o", "name")),
 		"--full", "--reason", "measured elsewhere")
 	mustRun(t, "flag", "set", "banner", "--value", "by hand")
-	got := mustFail(t, failure.ExitDifferent, "warning: flag banner was changed by", "diff", files)
-	require.Contains(t, runHoist(t, "diff", files, "-o", "json").Stdout, "flag checkout serves on since rollout checkout-")
+	got := mustFail(t, failure.ExitDifferent, "warning: flag banner was changed by", "diff", files, "--keep-drift=false")
+	require.Contains(t, runHoist(t, "diff", files, "-o", "json", "--keep-drift=false").Stdout,
+		"flag checkout serves on since rollout checkout-")
 	require.NotContains(t, got.Stdout, "checkout")
 	mustFail(t, failure.ExitDifferent, "warning: flag banner", "diff", files, "-o", "json", "--force")
 
 	require.True(t,
 		json.Valid([]byte(mustRun(t, "change", "open", "-f", files, "--title", "as the files say", "--force", "--dry-run", "-o", "json"))))
-	waits := runHoist(t, "change", "open", "-f", files, "--title", "as the files say")
+	waits := runHoist(t, "change", "open", "-f", files, "--title", "as the files say", "--keep-drift=false")
 	require.NotContains(t, waits.Stderr, "warning: flag checkout", "the files do not change it")
 	require.NotContains(t, waits.Stdout, "checkout")
 	require.Contains(t, mustRun(t, "change", "open", "-f", files, "--title", "as the files say", "--force"), "~ flag checkout")
-	require.Contains(t, mustRun(t, "apply", files), "1 change")
+	require.Contains(t, mustRun(t, "apply", files, "--keep-drift=false"), "1 change")
 	require.Contains(t, mustRun(t, "eval", "checkout", "-c", "targetingKey=u"), "true")
 	require.Contains(t, runHoist(t, "diff", files).Stderr, "there is nothing to apply")
 	mustRun(t, "apply", files, "--force")

@@ -43,7 +43,7 @@ func TestApplyWarnings_ConcernOnlyTheCommit(t *testing.T) {
 	require.NotContains(t, first, "never served")
 
 	mustRun(t, "flag", "target", "reports", "on", "acme", "--until", "14d")
-	require.NotContains(t, commitReports(t, "", beta), "warning", "unchanged files")
+	require.Regexp(t, `^warning: drift is kept in 1 item: flag reports;.*\n$`, commitReports(t, "", beta), "unchanged files")
 	require.NotContains(t, commitReports(t, proPlanOn, beta), "warning", "a kept target")
 	require.NotContains(t, commitReports(t, "", beta), "warning", "the commit removes its own rule")
 

@@ -166,9 +166,9 @@ func TestDiff_JSONContainsFullDefinitions(t *testing.T) {
 	startDevServer(t)
 	mustRun(t, "apply", "-f", cloudBeesExampleDir, "--format", "cloudbees")
 	mustRun(t, "flag", "disable", "new-checkout")
-	got := mustFail(t, failure.ExitDifferent, "1 difference", "diff", "-f", cloudBeesExampleDir, "--format", "cloudbees")
+	got := mustFail(t, failure.ExitDifferent, "1 difference", "diff", cloudBeesExampleDir, "--force", "--format", "cloudbees")
 	require.Regexp(t, "(?s)^(FLAG|Flag).*new-checkout.*buy-button.*\n~ flag new-checkout: enabled false → true\n$", got.Stdout)
-	got = mustFail(t, failure.ExitDifferent, "1 difference", "diff", "-f", cloudBeesExampleDir, "--format", "cloudbees", "-o", "json")
+	got = mustFail(t, failure.ExitDifferent, "1 difference", "diff", cloudBeesExampleDir, "--force", "--format", "cloudbees", "-o", "json")
 	var report struct {
 		Changes []struct {
 			Key           string

@@ -165,7 +165,8 @@ func TestApply_KeepsAShippedWinner(t *testing.T) {
 	for _, line := range commandLines {
 		mustRun(t, strings.Fields(line)...)
 	}
-	require.Contains(t, mustRun(t, "apply", "-f", files, "-o", "json"), "flag button serves blue since experiment colour was shipped")
+	require.Contains(t, mustRun(t, "apply", "-f", files, "-o", "json", "--keep-drift=false"),
+		"flag button serves blue since experiment colour was shipped")
 	require.Contains(t, mustRun(t, "eval", "button"), "blue")
 	mustRun(t, "apply", "-f", files, "--force")
 	require.Contains(t, mustRun(t, "eval", "button"), "red")

@@ -116,7 +116,7 @@ func TestWatch_ReportsFlagWithNewerOperatorAsChanged(t *testing.T) {
 	mustRun(t, "flag", "create", "search", "--enabled")
 	events := startStreamingCommand(t, "flag", "list", "--watch")
 	require.Contains(t, events(), "\tpresent\tflag\tsearch")
-	mustRun(t, "apply", "-f", writeTempFile(t, "flags.yaml", `
+	mustRun(t, "apply", "--force", "-f", writeTempFile(t, "flags.yaml", `
 flags:
   - key: search
     type: boolean

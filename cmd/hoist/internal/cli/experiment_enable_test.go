@@ -135,7 +135,7 @@ func TestExperimentStart_RequestKeepsLaterScheduledLaunch(t *testing.T) {
 	require.Equal(t, 40, countOf40UsersServedBetaOn(t))
 }
 
-func TestStart_WarnsThatFilesWouldDisableFlag(t *testing.T) {
+func TestStart_OutlastsApplyOfFilesThatDisableFlag(t *testing.T) {
 	t.Parallel()
 	for _, kind := range []string{"rollout", "experiment"} {
 		t.Run(kind, func(t *testing.T) {
@@ -152,16 +152,17 @@ func TestStart_WarnsThatFilesWouldDisableFlag(t *testing.T) {
 				mustRun(t, "experiment", "create", "price", "--flag", "beta", "--metric", "orders", "--split", "off,on")
 				start = []string{"experiment", "start", "price", "--enable"}
 			}
-			mustRunWithStderr(t, "hoist export -f FOLDER -e dev\n", start...)
+			mustRun(t, start...)
 			served := countOf40UsersServedBetaOn(t)
 			require.NotZero(t, served)
+			mustRun(t, "apply", files)
+			require.Equal(t, served, countOf40UsersServedBetaOn(t), "an apply keeps the release")
 			mustRun(t, "export", "-f", filepath.Dir(files))
 			mustRun(t, "apply", files)
-			require.Equal(t, served, countOf40UsersServedBetaOn(t), "the advice keeps the release")
 			if kind == "rollout" {
 				mustRun(t, "rollout", "promote", "beta", "--full", "--reason", "healthy")
-				require.Contains(t, mustRun(t, "apply", file("true"), "-o", "json"), "is kept. Run")
-				require.Contains(t, mustRun(t, "apply", file("false"), "--dry-run", "-o", "json"),
+				require.Contains(t, mustRun(t, "apply", file("true"), "-o", "json", "--keep-drift=false"), "is kept; to update")
+				require.Contains(t, mustRun(t, "apply", file("false"), "--dry-run", "-o", "json", "--keep-drift=false"),
 					"but no user gets it, because the files disable the flag")
 			}
 			mustRun(t, "apply", file("false"))

@@ -138,7 +138,7 @@ func TestGuard_RepeatedPruneReturnsEarlierResult(t *testing.T) {
 	startDevWithBetaAndGuardTemplates(t)
 	files := hoisttest.WriteTempFile(t, "flags.yaml", "flags: [{key: timeout, kind: config, type: string, value: 60s}]")
 	mustRun(t, "apply", "-f", files)
-	prune := []string{"apply", "-f", files, "--prune", "--guard", "1d"}
+	prune := []string{"apply", "-f", files, "--prune", "--keep-drift=false", "--guard", "1d"}
 	id := parseGuardID(t, runHoist(t, prune...).Stderr)
 	hoisttest.MustTimeOut(t, []string{"guard " + id + " is still running"}, append(prune, "--wait")...)
 	mustRun(t, "guard", "cancel", id)

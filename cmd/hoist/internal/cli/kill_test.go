@@ -70,12 +70,12 @@ func TestApply_WarnsThatDeletedFlagReturnsKilled(t *testing.T) {
 	mustRun(t, "flag", "kill", "payments")
 	mustRun(t, "flag", "delete", "payments", "--token", editor)
 	const warning = "flag payments was killed when it was deleted, so it is re-created killed"
-	require.Contains(t, runHoist(t, "diff", release).Stderr, warning)
-	require.Contains(t, runForOutput(t, "apply", release), warning)
+	require.Contains(t, runHoist(t, "diff", release, "--force").Stderr, warning)
+	require.Contains(t, runForOutput(t, "apply", release, "--force"), warning)
 	require.Contains(t, mustRun(t, "eval", "payments"), "false")
 
 	require.Contains(t, runForOutput(t, "flag", "delete", "payments"), "deleting it by name ends the kill")
-	require.NotContains(t, runForOutput(t, "apply", release), "killed")
+	require.NotContains(t, runForOutput(t, "apply", release, "--force"), "killed")
 	require.Contains(t, mustRun(t, "eval", "payments"), "true")
 }
 

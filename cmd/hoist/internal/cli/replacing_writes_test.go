@@ -56,7 +56,7 @@ func TestReplacingWrites_ListRemovedParts(t *testing.T) {
 		{"flag", "set", "pool", "-f", definition},
 		{"apply", "-f", files},
 	} {
-		require.NotContains(t, runHoist(t, "apply", "-f", full).Stderr, "removed:")
+		require.NotContains(t, runHoist(t, "apply", "-f", full, "--force").Stderr, "removed:")
 		got := runHoist(t, append(args, "-o", "json")...)
 		require.Zero(t, got.Code, got.Stderr)
 		require.Contains(t, got.Stdout, "removed: flag pool loses", args)

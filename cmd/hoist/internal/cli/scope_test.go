@@ -58,7 +58,7 @@ func TestScope_TwoTeamsShareAnEnvironment(t *testing.T) {
 	require.Contains(t, hoisttest.Run(t, "diff", "-f", stolen).Stderr, "you could not apply these changes")
 	mustFail(t, failure.ExitDenied, "outside your scope", "apply", "-f", stolen)
 	own := hoisttest.WriteTempFile(t, "own.yaml", teamManifest)
-	require.NotContains(t, output("apply", "-f", own, "--prune", "--yes"), "flag rank")
+	require.NotContains(t, output("apply", "-f", own, "--prune", "--keep-drift=false"), "flag rank")
 	require.Contains(t, output("export", "-f", filepath.Dir(own)), "already matches", "it adds no flag of another team")
 	require.Contains(t, output("export"), "key: rank")
 	require.Equal(t, "fee\nrank\n", mustRun(t, "flag", "list", "-o", "name"))

@@ -51,8 +51,8 @@ func TestApply_ShortAndLongFormAreInterchangeable(t *testing.T) {
 		require.Equal(t, stored, mustRun(t, "export"))
 
 		mustRun(t, "flag", "disable", key)
-		require.Contains(t, runHoist(t, "diff", other).Stdout, "enabled false → true")
-		mustRun(t, "apply", other)
+		require.Contains(t, runHoist(t, "diff", other, "--force").Stdout, "enabled false → true")
+		mustRun(t, "apply", other, "--force")
 		require.Equal(t, stored, mustRun(t, "export"), "only the switch is written")
 	}
 

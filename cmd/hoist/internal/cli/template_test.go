@@ -130,9 +130,9 @@ func TestApply_Templates(t *testing.T) {
 
 	standard := "templates:\n" + template("standard", "    default: true\n")
 	require.Contains(t, runHoist(t, "apply", file(standard), "--prune").Stderr, "would delete every flag")
-	diff := mustFail(t, failure.ExitDifferent, "2 differences", "diff", file(flags+standard), "--prune")
+	diff := mustFail(t, failure.ExitDifferent, "2 differences", "diff", file(flags+standard), "--prune", "--force")
 	require.Equal(t, "No user is affected.\n- template manual\n+ template standard: replaces manual as the default\n", diff.Stdout)
-	mustRun(t, "apply", file(flags+standard), "--prune")
+	mustRun(t, "apply", file(flags+standard), "--prune", "--force")
 	for _, format := range []string{"yaml", "json"} {
 		exported := mustRun(t, "export", "-o", format)
 		require.Contains(t, exported, "standard")

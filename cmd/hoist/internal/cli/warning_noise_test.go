@@ -55,7 +55,8 @@ func TestWarnings_NameEachUndoneSegmentWrite(t *testing.T) {
 func TestWarnings_GroupOverwrittenWrites(t *testing.T) {
 	t.Parallel()
 	startDevServer(t)
-	apply := "apply " + writeTempFile(t, "flags.yaml", `flags: [{key: pay, type: boolean, enabled: true, default: "off"}]`)
+	apply := "apply --keep-drift=false " +
+		writeTempFile(t, "flags.yaml", `flags: [{key: pay, type: boolean, enabled: true, default: "off"}]`)
 	outputOfLines(t, apply)
 	for i := range 21 {
 		mustRun(t, "flag", "target", "pay", "on", fmt.Sprint("customer", i))
@@ -71,10 +72,10 @@ func TestWarnings_GroupOverwrittenWrites(t *testing.T) {
 func TestWarnings_OmitNormalStates(t *testing.T) {
 	t.Parallel()
 	startDevServer(t)
-	apply := "apply " + writeTempFile(t, "flags.yaml", `flags: [{key: pay, type: boolean, enabled: true, default: "off"}]`)
+	apply := "apply --keep-drift=false " +
+		writeTempFile(t, "flags.yaml", `flags: [{key: pay, type: boolean, enabled: true, default: "off"}]`)
 	opened := outputOfLines(t, apply, "flag target pay off bigco --change exclusion")
-	require.Contains(t, opened, "comes from flag files")
-	require.NotContains(t, opened, "no difference")
+	require.NotContains(t, opened, "warning")
 	id := regexp.MustCompile(`request (\S+) opened`).FindStringSubmatch(opened)[1]
 	approver := strings.TrimSpace(mustRun(t, "token", "create", "--kind", "admin", "--role", "approver", "--owner", "ann"))
 	for _, action := range []string{"get", "approve --token " + approver, "apply"} {
@@ -88,7 +89,8 @@ func TestWarnings_OmitNormalStates(t *testing.T) {
 func TestWarnings_DoNotParseComments(t *testing.T) {
 	t.Parallel()
 	startDevServer(t)
-	apply := "apply " + writeTempFile(t, "flags.yaml", `flags: [{key: pay, type: boolean, enabled: true, default: "off"}]`)
+	apply := "apply --keep-drift=false " +
+		writeTempFile(t, "flags.yaml", `flags: [{key: pay, type: boolean, enabled: true, default: "off"}]`)
 	outputOfLines(t, apply)
 	mustRun(t, "flag", "target", "pay", "on", "acme", "--comment", "lost by an earlier write")
 	printed := outputOfLines(t, "flag set pay --split on=10%", apply)

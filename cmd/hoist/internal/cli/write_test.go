@@ -16,7 +16,7 @@ func TestWrite_ErrorNamesTheObject(t *testing.T) {
 	plan := writeBetaPlanFile(t, "steps: [{setWeight: 10}, {hold: {}}]\nanalysis: none\n")
 	mustRun(t, "rollout", "start", "-f", plan)
 	empty := writeTempFile(t, "none.yaml", "flags: []\n")
-	mustFail(t, failure.ExitConflict, `flag "beta" in dev: rollout/`, "apply", "-f", empty, "--prune")
+	mustFail(t, failure.ExitConflict, `flag "beta" in dev: rollout/`, "apply", "-f", empty, "--prune", "--force")
 
 	mustFail(t, failure.ExitNotFound, "try: hoist flag list -e staging", "rollout", "start", "-f", plan, "-e", "staging")
 	got := mustFail(t, failure.ExitNotFound, "try: hoist change list", "change", "get", "0192f000-0000-7000-8000-000000000001")

@@ -65,13 +65,16 @@ func TestImport_FullMigration(t *testing.T) {
 	MustRun(t, "flag", "set", "search-ranking", "--split", "learned=50%,classic=50%")
 	explained := func() string { return MustRun(t, "eval", "search-ranking", "-c", "targetingKey=k", "--explain") }
 	require.Contains(t, explained(), `(salt "search-ranking{key}", hash flagd-v2)`, "an edit keeps the profile")
-	require.Regexp(t, "warning: .*search-ranking", Run(t, flagdImportArgs(flagdExampleFile)...).Stderr)
+	require.Contains(t, Run(t, flagdImportArgs(flagdExampleFile)...).Stderr, "drift is kept in 1 item: flag search-ranking")
+	MustRun(t, append(flagdImportArgs(flagdExampleFile), "--force")...)
+	MustRun(t, "flag", "set", "search-ranking", "--description", "edited in hoist")
 
 	require.Contains(t, MustRun(t, "import", "--rehash", "search-ranking", "--dry-run"), "37.5 %")
 	require.Contains(t, explained(), "hash flagd-v2")
 	MustRun(t, "import", "--rehash", "search-ranking")
 	require.NotContains(t, explained(), "hash flagd-v2")
 	require.Contains(t, MustRun(t, flagdImportArgs(flagdExampleFile)...), ": no change", "an import does not undo it")
+	require.Contains(t, MustRun(t, "flag", "get", "search-ranking", "-o", "json"), "edited in hoist")
 
 	MustRun(t, "flag", "kill", "express-shipping")
 	require.Contains(t, Run(t, flagdImportArgs(writeEditedExample(t, "search-ranking", "other"))...).Stderr,

@@ -28,7 +28,7 @@ func Command(a *command.App) *cobra.Command {
 		Use:   "operator",
 		Short: "Continuously apply the FlagSet resources of a Kubernetes cluster",
 		Long: `Watch the FlagSet resources of a Kubernetes cluster and apply each as "hoist apply" would. The result is written to its status.
-Manual edits are overwritten and reported in events, unless spec.keepDrift is true. Kills, rollouts and experiments are preserved.
+Manual edits are kept. If spec.keepDrift is false, they are overwritten and reported in events, except kills, rollouts and experiments.
 In a protected environment the operator opens a change request, and applies it when it is approved.`,
 		Example: "  hoist operator --namespace shop\n  hoist operator --all-namespaces --interval 5m",
 		Args:    command.Takes(),

@@ -94,6 +94,14 @@ func TestOperator_WithRealAPIServer_Long(t *testing.T) {
 		k.Kubectl(t, "", "wait", "flagset/checkout", "--for=condition=Ready")
 		require.Contains(t, hoisttest.MustRun(t, "eval", "new-checkout", "-c", "targetingKey=user-7"), "true")
 
+		require.NotContains(t, hoisttest.Run(t, "flag", "disable", "new-checkout").Stderr, "FlagSet")
+		k.Kubectl(t, "", "patch", "flagset", "checkout", "--type=json", "-p", `[{"op":"add","path":"/spec/flags/0/name","value":"New"}]`)
+		require.Contains(t, k.waitForReason(t, "checkout", "Applied"), "this is kept")
+		require.Contains(t, hoisttest.MustRun(t, "eval", "new-checkout", "-c", "targetingKey=user-7"), "false")
+		k.Kubectl(t, "", "patch", "flagset", "checkout", "--type=merge", "-p", `{"spec":{"keepDrift":false}}`)
+		k.waitForReason(t, "checkout", "Applied")
+		require.Contains(t, hoisttest.MustRun(t, "eval", "new-checkout", "-c", "targetingKey=user-7"), "true")
+
 		hoisttest.MustRun(t, "flag", "kill", "new-checkout", "--reason", "errors")
 		require.Contains(t, hoisttest.Run(t, "flag", "disable", "new-checkout", "--comment", "double charges").Stderr,
 			"FlagSet default/checkout manages flag new-checkout")
@@ -193,7 +201,7 @@ func TestOperator_WithRealAPIServer_Long(t *testing.T) {
 	t.Run("a protected environment changes with an approval only", func(t *testing.T) {
 		k.startOperatorWithInterval(t, "200ms")
 		propose := func(flags string) string {
-			k.applyFlagSet(t, "live", "environment: production, prune: true, flags: ["+flags+"]")
+			k.applyFlagSet(t, "live", "environment: production, prune: true, keepDrift: false, flags: ["+flags+"]")
 			return strings.Fields(k.waitForReason(t, "live", "WaitingForApproval"))[2]
 		}
 		outdated := propose(configYAML("old", "first"))

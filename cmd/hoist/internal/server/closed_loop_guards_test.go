@@ -277,7 +277,9 @@ func (g *guardedRelease) storedDefaults() (variants [len(loopFlags)]string) {
 func (g *guardedRelease) applyFiles(options ...string) (hoisttest.Result, *model.Guard) {
 	g.recordKills(killedAutomatically)
 	began, before, revision := time.Now(), g.storedDefaults(), g.log.store.State().Index()
-	result := g.runCommand(g.ci, append([]string{"apply", g.writeFile("flags.yaml", g.files.renderFile()), "--prune"}, options...)...)
+	// The job overwrites drift, so that guards also meet the repetition of a reverted write.
+	options = append([]string{"apply", g.writeFile("flags.yaml", g.files.renderFile()), "--prune", "--keep-drift=false"}, options...)
+	result := g.runCommand(g.ci, options...)
 	var guard *model.Guard
 	if guards := g.environment().Guards(); len(guards) > 0 && guards[0].Revision > revision {
 		guard = guards[0]

@@ -28,7 +28,7 @@ type historyApply struct {
 	write    *command.Writing
 	files    flagfiles.Source
 	options  applyOptions
-	reverted error // of the last applied commit; a later commit may correct the edit
+	withheld error // of the last applied commit; a later commit may correct the edit
 	node     *remote.Node
 	history  *flagfiles.History
 }
@@ -91,7 +91,7 @@ func (h *historyApply) applyAll(ctx context.Context, commits []flagfiles.Commit)
 			return err
 		}
 	}
-	return h.reverted
+	return h.withheld
 }
 
 // correlation returns the correlation ID of the audit events that this folder's commits create.
@@ -145,7 +145,7 @@ func (h *historyApply) apply(ctx context.Context, c flagfiles.Commit, l *flagfil
 		ctx, call := connect.NewClientContext(ctx)
 		call.RequestHeader().Set("X-Correlation-Id", h.correlation())
 		request.Environment, request.Write = h.node.Environment, o
-		return h.node.Manifest.Apply(ctx, request)
+		return flagfiles.Apply(ctx, h.node, request)
 	})
 	if client.Info(err).GetCode() == "ENV_PROTECTED" { // the usual hint, --change, works only for a single write
 		rejection := failure.From(err)
@@ -156,7 +156,7 @@ func (h *historyApply) apply(ctx context.Context, c flagfiles.Commit, l *flagfil
 		return err
 	}
 	showApplyWarnings(h.app, response.GetWarnings())
-	h.reverted = revertedItemsError(response.GetWarnings())
+	h.withheld = flagfiles.WithheldError(response.GetWarnings())
 	return h.app.Report(ctx, h.node, h.write, response,
 		fmt.Sprintf("commit %.12s: %s in %s", c.ID, flagfiles.Applied(response), h.node.Environment))
 }

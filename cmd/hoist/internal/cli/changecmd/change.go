@@ -105,7 +105,7 @@ func applyAsChangeRequest(a *command.App, c *cobra.Command, selectRequest func(w
 		}
 		l.PrintFindingsOfChanges(a, response.GetChanges())
 		showApplyWarnings(a, response.GetWarnings())
-		return cmp.Or(a.Report(cmd.Context(), n, w, response, flagfiles.Applied(response)), revertedItemsError(response.GetWarnings()))
+		return cmp.Or(a.Report(cmd.Context(), n, w, response, flagfiles.Applied(response)), flagfiles.WithheldError(response.GetWarnings()))
 	}
 	src.AddFlags(c)
 	options.addFlags(c)

@@ -43,7 +43,7 @@ const (
 
 // ManifestServiceClient is a client for the hoist.v1.ManifestService service.
 type ManifestServiceClient interface {
-	// Apply atomically updates the environment to match the manifest.
+	// Apply atomically writes what the manifest has changed since its last apply.
 	Apply(context.Context, *v1.ApplyRequest) (*v1.ApplyResponse, error)
 	// Diff returns the changes that Apply would make.
 	Diff(context.Context, *v1.DiffRequest) (*v1.DiffResponse, error)
@@ -119,7 +119,7 @@ func (c *manifestServiceClient) Export(ctx context.Context, req *v1.ExportReques
 
 // ManifestServiceHandler is an implementation of the hoist.v1.ManifestService service.
 type ManifestServiceHandler interface {
-	// Apply atomically updates the environment to match the manifest.
+	// Apply atomically writes what the manifest has changed since its last apply.
 	Apply(context.Context, *v1.ApplyRequest) (*v1.ApplyResponse, error)
 	// Diff returns the changes that Apply would make.
 	Diff(context.Context, *v1.DiffRequest) (*v1.DiffResponse, error)

@@ -1,0 +1,45 @@
+package fsm
+
+import (
+	"slices"
+
+	"github.com/hoistflags/hoist/fsm/model"
+)
+
+// This file finds the definition from which an item of the flag files was edited. Apply must never reach it.
+
+// baseOf returns the definition from which the files were edited, and its revision. That is their record, unless they were exported later.
+// It returns nil if there is neither.
+func (m *filesMerger) baseOf(h itemHistory, r fileRecord) (base []byte, seen uint64) {
+	f := r.of(m.Applier)
+	if !m.Keeps() {
+		return h.recordedDefinition(f), 0
+	}
+	if f != nil && (f.IsOneTime || !m.IsOneTime) { // an import knows nothing of the files that took over its items
+		base, seen = h.recordedDefinition(f), f.revision
+	}
+	if last := len(historyUpTo(h.versions, m.Exports[h.node].Revision)) - 1; last >= 0 {
+		if v := h.versions[last]; v.Revision > seen && v.Record != nil {
+			return h.definitionAt(last), v.Revision
+		}
+	}
+	if base == nil || m.KeepsDrift || m.IsOneTime {
+		return base, seen
+	}
+	return h.withAppliesOf(m.Actor, base), seen
+}
+
+// withAppliesOf returns a record with the edits of the applies that an actor has made since. An author's own hotfix is no drift to them.
+func (h itemHistory) withAppliesOf(actor model.Actor, record []byte) []byte {
+	for _, w := range slices.Backward(h.attribute(h.differences(record, h.current), record)) {
+		if w.index > 0 && h.versions[w.index].isApply() && h.isBy(w.index, actor) {
+			record = h.applyEdit(h.definitionAt(w.index-1), h.definitionAt(w.index), record)
+		}
+	}
+	return record
+}
+
+// isBy reports whether an actor is an author of a version.
+func (h itemHistory) isBy(index int, a model.Actor) bool {
+	return slices.ContainsFunc(h.writeAt(index).Authors, func(b model.Actor) bool { return model.SameApprover(a, b) })
+}

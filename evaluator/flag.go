@@ -137,7 +137,7 @@ type Serve struct {
 // Weights give the size of each allocation, and Ranges its position in the hash space. Because the ranges are stored, changing the weights
 // reassigns as few users as possible; see Reallocate.
 type Split struct {
-	// Context attribute whose value is hashed to assign a user to a variant. Default: targetingKey.
+	// Context attribute whose value is hashed to assign a user to a variant. Default: that of the previous split, or else targetingKey.
 	By string `json:"by,omitempty"`
 	// String that is hashed together with the attribute `by`, so changing it reassigns users. By default, hoist derives it from the flag
 	// key and the rule ID, and keeps it in later edits.

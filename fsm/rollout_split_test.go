@@ -13,6 +13,7 @@ import (
 	"github.com/hoistflags/hoist/evaluator"
 	"github.com/hoistflags/hoist/fsm"
 	"github.com/hoistflags/hoist/fsm/model"
+	"github.com/hoistflags/hoist/fsm/replay/stateversion"
 	"github.com/hoistflags/hoist/internal/testsupport/proptest"
 )
 
@@ -219,4 +220,17 @@ func addSampleContinuedSplit(n *node) {
 	p := planForFlagF(n.t, twoHeldWeights)
 	p.Flag, p.Name = "continued", "continued"
 	n.startRollout(p)
+}
+
+func TestStartRollout_InheritsAFormerSplitSinceVersion13(t *testing.T) {
+	for _, version := range []int{stateversion.FormerSplits - 1, stateversion.FormerSplits} {
+		n := nodeOfVersion(t, version)
+		n.putFlags(flagFWithSplit(`"by":"company","missing":"off",` + twentyPercentOn))
+		users := n.variantsOfF()
+		n.putFlags(flagServingOff("f"))
+		// A leader of version 12 admits this start.
+		require.NoError(t, n.apply(n.proposalFromAnn(fsm.StartRollout{Scope: dev, Plan: planForFlagF(t, `[{"setWeight":20},{"hold":{}}]`)})).Err)
+		require.Equal(t, version == stateversion.FormerSplits, slices.Equal(users, n.variantsOfF()))
+		requireSameStateAfterReload(t, n)
+	}
 }

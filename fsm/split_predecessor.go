@@ -91,8 +91,7 @@ func inheritRanges(stateVersion int, f, old *evaluator.Flag, overrides []model.O
 func (l *rolloutList) withTargetSalts(source, target *evaluator.Flag, overrides []model.Override) *evaluator.Flag {
 	for _, part := range servingTargets(source) {
 		serve := *model.ServeAt(source, part)
-		rule, isRule := strings.CutPrefix(part, model.TargetRule)
-		derived := []string{evaluator.DefaultSalt(source.Key, ifElse(isRule, rule, "")), source.Key} // of an edit, and of a schedule
+		derived := []string{defaultSaltOf(source.Key, part), source.Key} // of an edit, and of a schedule
 		if serve.Split == nil || !slices.Contains(derived, serve.Split.Salt) && !l.hasKeptSalt(source.Key, serve.Split.Salt) {
 			continue
 		}
@@ -104,6 +103,12 @@ func (l *rolloutList) withTargetSalts(source, target *evaluator.Flag, overrides 
 		}
 	}
 	return source
+}
+
+// defaultSaltOf returns the salt that hoist derives for the split of a default or rule.
+func defaultSaltOf(flag, rolloutTarget string) string {
+	rule, isRule := strings.CutPrefix(rolloutTarget, model.TargetRule)
+	return evaluator.DefaultSalt(flag, ifElse(isRule, rule, ""))
 }
 
 // servingTargets returns the rollout targets of a flag's default and rules. A config has none.
@@ -122,6 +127,12 @@ func (d scheduleDraft) continuedSplit(t *itemEdit, s *model.Schedule) *evaluator
 	}
 	predecessor := predecessorSplit(t.before.Flag(), t.oldOverrides, s.RolloutTarget())
 	requested := &evaluator.Split{By: s.By, Hash: s.Hash}
+	if d.state.version >= stateversion.FormerSplits {
+		predecessor = d.before.inheritedBySchedule(s, predecessor)
+		if predecessor != nil && s.Declared() && s.Salt == "" {
+			requested.By, requested.Hash = cmp.Or(s.By, predecessor.By), cmp.Or(s.Hash, predecessor.Hash)
+		}
+	}
 	switch {
 	case s.Declared():
 		requested.Salt = s.Salt

@@ -65,7 +65,21 @@ func (r *Rollout) BucketBy() string {
 	if r.Split != nil {
 		return r.Split.By
 	}
+	if r.Inherited != nil {
+		return r.Inherited.By
+	}
 	return r.Plan().Target.By
+}
+
+// Bucketing returns a split from whose ranges [evaluator.Reallocate] derives the rollout's users at any weight.
+func (r *Rollout) Bucketing() *evaluator.Split {
+	switch {
+	case r.Split != nil:
+		return new(*r.Split)
+	case r.Inherited != nil && r.Inherited.Salt != "":
+		return new(*r.Inherited)
+	}
+	return newBucketing(r).split(0, nil).Split
 }
 
 // servesAllUsers reports whether the rollout serves exactly what its completion will write, so that no user gets the candidate unchecked.
@@ -85,8 +99,10 @@ func rangesOf(s evaluator.Serve) []evaluator.Range {
 
 // bucketing holds the parameters with which a rollout assigns users to the candidate.
 type bucketing struct {
-	candidate, stable, label, attribute, salt string
-	includesKeyless                           bool // a split of 100 % also serves the candidate to contexts without a key
+	candidate, stable, label string
+	attribute, salt, hash    string
+	inherited                []evaluator.Range // those of a former split, or nil
+	includesKeyless          bool              // a split of 100 % also serves the candidate to contexts without a key
 }
 
 // newBucketing gives each release its own salt, so that different releases do not start with the same users.
@@ -99,6 +115,9 @@ func newBucketing(r *Rollout) bucketing {
 		salt:            cmp.Or(r.Salt, r.ID),
 		includesKeyless: r.Plan().Target.Value != nil || r.servesAllUsers(),
 	}
+	if r.Inherited != nil && r.Inherited.Salt != "" {
+		d.salt, d.hash, d.inherited = r.Inherited.Salt, r.Inherited.Hash, r.Inherited.Ranges
+	}
 	if r.Plan().Resalt && r.Attempt > 1 {
 		d.salt = fmt.Sprintf("%s.%d", r.ID, r.Attempt)
 	}
@@ -110,6 +129,9 @@ func (b bucketing) split(weight Percent, old []evaluator.Range) evaluator.Serve 
 	at := func(w Percent) []evaluator.Weight {
 		return []evaluator.Weight{{Variant: b.candidate, Weight: int(w)}, {Variant: b.stable, Weight: int(All - w)}}
 	}
+	if b.inherited != nil {
+		old = b.inherited
+	}
 	// Start from a split with a weight of 0, so that the first raise allocates ranges like every later one.
 	if old == nil {
 		old = evaluator.Reallocate(nil, at(0))
@@ -118,7 +140,7 @@ func (b bucketing) split(weight Percent, old []evaluator.Range) evaluator.Serve 
 	if b.includesKeyless && weight == All {
 		missing = b.candidate
 	}
-	return evaluator.Serve{Label: b.label, Split: &evaluator.Split{By: b.attribute, Salt: b.salt,
+	return evaluator.Serve{Label: b.label, Split: &evaluator.Split{By: b.attribute, Salt: b.salt, Hash: b.hash,
 		Missing: missing, Weights: at(weight), Ranges: evaluator.Reallocate(old, at(weight))}}
 }
 
@@ -140,7 +162,7 @@ func (r *Rollout) UnreachableReason(from *evaluator.Snapshot, version int) strin
 
 // Label returns the label of the rollout's evaluation results. If the rollout compares outcomes, the label starts with OwnerExperiment,
 // which makes SDKs report exposures. SDKs suppress repeated exposures by label, so it then ends with the attempt and the number of weight
-// steps so far, as in experiment/rollout/checkout-42/1/2. A rollout that started before VersionExposureLabels has no such suffix.
+// steps so far, as in experiment/rollout/checkout-42/1/2. A rollout that started before state version 6 has no such suffix.
 //
 // With a requests metric, the label of a live rollout ends with the attempt, the step that last set a weight or a ring, and the suffix that
 // makes SDKs count requests, as in rollout/checkout-42/1.2+requests.

@@ -74,7 +74,7 @@ func (s FlagService) Put(ctx context.Context, r *hoistv1.PutFlagRequest) (*hoist
 		if info, ok := connect.CallInfoForHandlerContext(ctx); ok {
 			req.KnowsDisabledRules = knownfields.Has(info.RequestHeader(), knownfields.RuleDisabled)
 		}
-		req.KeepsAnonymousTarget = r.GetKeepAnonymousTarget()
+		req.CopiesMissing = r.GetKeepAnonymousTarget()
 		return s.ops.PutFlagWithEnds(ctx, req, flag.Scope, definition, r.GetTargetEnds())
 	})
 }

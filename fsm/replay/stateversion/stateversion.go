@@ -169,3 +169,8 @@ const (
 	ReviewedRollbacks = 12 // an operator's rollback of a promotion opens a review or a request, and a rollback names its own approvers
 	DryRunPlans       = 12 // a plan whose metrics are all dry runs counts as a plan without analysis
 )
+
+// State version 13.
+const (
+	FormerSplits = 13 // a rollout or a schedule inherits the users and the attribute of a percentage that has ended
+)

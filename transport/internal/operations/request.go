@@ -22,7 +22,7 @@ type Request struct {
 
 	KnowsDisabledRules bool // the client knows Rule.Disabled, so a put of a flag without that field enables the rule on purpose
 
-	KeepsAnonymousTarget bool // a put of a flag may set the `missing` of its default; see serveKeepingAnonymous
+	CopiesMissing bool // a put has the stored `missing` only because it edits a copy; see fsm.Environment.CompleteSplits
 
 	fingerprint []byte
 	anonymous   bool // no token is required, because the first token is being created

@@ -195,10 +195,6 @@ func (s TemplateStart) resolvePlan(
 	if p, err = s.plan(env, t); err != nil {
 		return nil, "", err
 	}
-	isApproved := t.Key != "" && env.Policy().InForce(env.Key(), "").Rollouts == model.RolloutsTemplates // only with its own attribute
-	if s.Template == "" && p.Target.By == "" && !isApproved {
-		p.Target.By = stoppedAttribute(env, p)
-	}
 	return p, t.Key, nil
 }
 

@@ -129,22 +129,3 @@ func (s TemplateStart) changedSteps(r *model.Rollout) (steps []model.Step, err e
 	}
 	return builtIn.Plan.Steps, nil
 }
-
-// stoppedAttribute returns the attribute of the last rollout of a plan's default or rule, if that had the same candidate and was aborted
-// or rolled back. It returns "" if the flag has a split there, whose attribute a rollout continues.
-func stoppedAttribute(env *fsm.Environment, p *model.Plan) string {
-	var last *model.Rollout
-	for _, r := range env.Rollouts() {
-		if r.Flag == p.Flag && r.Controls == cmp.Or(p.Controls, model.TargetDefault) && (last == nil || r.Revision >= last.Revision) {
-			last = r
-		}
-	}
-	record, ok := env.Flag(p.Flag)
-	if !ok || last == nil || !last.Phase.Retriable() || !last.Plan().Target.Equal(p.Target) {
-		return ""
-	}
-	if serve := model.ServeAt(record.Flag(), last.Controls); serve != nil && serve.Split != nil {
-		return ""
-	}
-	return last.BucketBy()
-}

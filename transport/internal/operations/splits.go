@@ -30,8 +30,8 @@ func (items Items) SetSplit(
 		if err != nil {
 			return nil, err
 		}
-		f.Default = serveKeepingAnonymous(env, key, serve)
-		return fsm.PutFlag{Scope: scope, Flag: &f}, nil
+		f.Default = serve
+		return fsm.PutFlag{Scope: scope, Flag: completeSplits(env, &f, true)}, nil
 	})
 	builder.flagRevision = &revision
 	return items.write(ctx, req, builder)

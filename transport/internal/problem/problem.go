@@ -59,7 +59,7 @@ const (
 	UnsafeToShip  Code = "unsafe-to-ship"
 	NoMatch       Code = "no-match"   // a name in the write refers to nothing
 	Ignored       Code = "ignored"    // an option of the write has no effect
-	Reassigned    Code = "reassigned" // a split selects other users than its predecessor
+	Reassigned    Code = "reassigned" // a renamed flag or a superseding rollout selects other users
 	ReusedKey     Code = "reused-key" // a new flag has the key of a recently deleted flag
 	MoreFindings  Code = "more-findings"
 	NoDifference  Code = phrase.CodeNoDifference // a flag's targets and rules serve what its default serves
@@ -71,7 +71,6 @@ const (
 	ClusterTime   Code = "cluster-time"          // scheduled work runs early or late, because the cluster's time is wrong
 	Emergency     Code = "emergency"             // the write skipped approval, and is reviewed afterwards
 	NeedsApproval Code = "needs-approval"        // an operator's rollback of a promotion was only requested
-	NeedsKey      Code = "needs-key"             // a split of 100 % leaves out the users without a targeting key
 
 	AnonymousTarget  Code = "anonymous-target"        // a route's requests without a user move, or stay at a target with 0 %
 	AbortedBefore    Code = "aborted-before"          // the last rollout of the same candidate was aborted

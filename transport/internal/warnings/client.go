@@ -30,7 +30,7 @@ const (
 // that has no effect.
 func withFlagWarnings(check writeCheck) writeCheck {
 	return func(ctx context.Context, state *fsm.State, w impact.Write) problem.List {
-		var starts, kills, targeting, reassigned, tags problem.List
+		var starts, kills, targeting, tags problem.List
 		write := w.ItemEffect
 		if write == nil {
 			write = fsm.EffectBetween(w.Before, w.After)
@@ -44,16 +44,15 @@ func withFlagWarnings(check writeCheck) writeCheck {
 			kills = append(kills, killWarnings(w.Before, w.After, key)...)
 			if len(nodes) <= maxTargetingChecks {
 				edit := newFlagEdit(write, w.Before, w.After, key)
-				targeting = slices.Concat(targeting, targetingWarning(edit), fullSplitWarning(edit), flagClauseWarnings(edit),
+				targeting = slices.Concat(targeting, targetingWarning(edit), flagClauseWarnings(edit),
 					lostLaunchWarning(edit, w.StartTime))
-				reassigned = append(reassigned, reassignedWarnings(edit)...)
 				starts = append(starts, startWarnings(edit)...)
 				tags = append(tags, replacedTagsWarning(edit)...)
 			}
 		}
 		return slices.Concat(freezeWarning(w, write), starts.Limit(maxFlagWarnings, "%d more warnings about rollouts"),
 			kills.Limit(maxFlagWarnings, "%d more warnings about killed flags"),
-			targeting.Limit(maxFlagWarnings, moreUniformFlags), reassigned.Limit(maxFlagWarnings, "%d more splits select other users"),
+			targeting.Limit(maxFlagWarnings, moreUniformFlags),
 			tags.Limit(maxFlagWarnings, "%d more flags lose tags"), check(ctx, state, w))
 	}
 }
@@ -79,7 +78,6 @@ func (checker *Checker) clientWarnings(ctx context.Context, w *Write) problem.Li
 	c, ok := w.ChangeRequest(after, w.Receipt)
 	intent := writeIntent{
 		isFromFiles: w.IsFromFiles || ok && c.Files,
-		restores:    w.restores || ok && onlyRestores(c),
 		isReviewed:  w.restores || ok && (c.Kind == fsm.ChangeEdit || c.Status == fsm.ChangeRolledBack) && w.Target.Key == c.ID,
 	}
 	if ok && changereview.IsPending(c) {
@@ -101,15 +99,6 @@ func (checker *Checker) clientWarnings(ctx context.Context, w *Write) problem.Li
 		Before: before, After: after, Revision: w.Receipt.GetRevision(), Authors: authors, ItemEffect: w.ItemEffect(),
 	})
 	return append(shipped, markInformational(found, after, intent)...)
-}
-
-// onlyRestores reports whether a request consists of the restore of one earlier version.
-func onlyRestores(c *fsm.Change) bool {
-	if c.Kind != fsm.ChangeEdit || c.Oversized() || len(c.Commands()) != 1 {
-		return false
-	}
-	_, restores := c.Commands()[0].(fsm.Restore)
-	return restores
 }
 
 // duplicateWarnings names an open change request with the same diff as the one that the write opened, as a repeated job leaves it.
@@ -152,7 +141,7 @@ func (checker *Checker) Review(ctx context.Context, preview *changereview.Previe
 		markInformational(
 			previewWarnings(ctx, preview, withFlagWarnings(checker.Impact.Review), state),
 			env,
-			writeIntent{isFromFiles: c.Files, restores: onlyRestores(c)},
+			writeIntent{isFromFiles: c.Files},
 		),
 		undoneWriteWarnings(state, env, c, false).Limit(maxReviewedDrift, moreUndoneWrites),
 	)

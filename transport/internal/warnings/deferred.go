@@ -48,10 +48,6 @@ func deferCommands(list problem.List, id string, startsLater bool) problem.List 
 		case p.Code == problem.DiffersFromFiles && !startsLater: // it offers a kill for an incident, which cannot wait for approval
 		case id != "" && (startsWith("hoist flag set ") || startsWith("hoist flag edit ")):
 			list[i].Command += " --edit-change " + id
-		case p.Code == problem.Reassigned && startsWith("hoist flag restore ") && id != "":
-			list[i].Command = strings.TrimSuffix(p.Command, ChangeOption) + " --edit-change " + id
-		case p.Code == problem.Reassigned && p.Command != "" && startsLater:
-			list[i] = p.WithCommand("", "")
 		case startsWith("hoist flag set "):
 			_, options, _ := strings.Cut(p.Command, " --")
 			list[i] = p.WithCommand(p.Remedy+", define the flag as with --"+options, "")

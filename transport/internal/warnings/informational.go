@@ -18,7 +18,6 @@ import (
 // writeIntent is what the caller of a write is known to intend.
 type writeIntent struct {
 	isFromFiles bool // the definitions were reviewed as a commit, and further warnings name the writes that they overwrite
-	restores    bool // the write restores an earlier version
 	isReviewed  bool // the write restores an earlier version, or acts on a change request whose diff was shown
 }
 
@@ -28,8 +27,6 @@ func markInformational(list problem.List, env *fsm.Environment, intent writeInte
 		switch p.Code {
 		case problem.Removed:
 			list[i].IsInformational = intent.isFromFiles || intent.isReviewed
-		case problem.Reassigned:
-			list[i].IsInformational = intent.restores
 		case problem.ServesNobody: // files usually enable a flag before its launch
 			list[i].IsInformational = intent.isFromFiles
 		case problem.OtherTeams: // a segment exists to be shared, and the effect lists the flags

@@ -7,7 +7,6 @@ import (
 
 	"github.com/hoistflags/hoist/evaluator"
 	"github.com/hoistflags/hoist/fsm"
-	"github.com/hoistflags/hoist/fsm/definitions/merge"
 	"github.com/hoistflags/hoist/fsm/model"
 	"github.com/hoistflags/hoist/fsm/replay/routetarget"
 	"github.com/hoistflags/hoist/transport/internal/problem"
@@ -77,33 +76,6 @@ func targetingWarning(edit flagEdit) problem.List {
 		return nil
 	}
 	return problem.List{warning.About(model.ObjectFlag, key)}
-}
-
-// fullSplitWarning reports that a write has ended a ramp with a split of 100 %, which still fails for users without a targeting key.
-func fullSplitWarning(edit flagEdit) problem.List {
-	key, variant := edit.key, fullSplitVariant(edit.written)
-	if variant == "" || variant == fullSplitVariant(edit.old) {
-		return nil
-	}
-	warning := problem.New(problem.NeedsKey, "the split of flag %s leaves out users without a targeting key, even at 100 %%", key)
-	return problem.List{
-		warning.About(model.ObjectFlag, key).WithCommand("to serve "+variant+" to them too", "hoist flag set "+key+" --default "+variant),
-	}
-}
-
-// fullSplitVariant returns the variant, other than the off variant, that a flag's default split serves only to all users with a key, or "".
-func fullSplitVariant(f *evaluator.Flag) string {
-	if f == nil || f.Default == nil || f.Default.Split == nil {
-		return ""
-	}
-	split := f.Default.Split
-	for _, w := range split.Weights {
-		if w.Weight == int(model.All) && w.Variant != f.Off && split.Missing == "" &&
-			(split.By == "" || split.By == merge.TargetAttribute) {
-			return w.Variant
-		}
-	}
-	return ""
 }
 
 // lostLaunchWarning reports that a write has enabled a flag with its off variant as the new default, while a schedule waits to release the

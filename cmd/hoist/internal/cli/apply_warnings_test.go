@@ -124,12 +124,11 @@ func TestFlagCreate_NamesUsersWhoGetNoValue(t *testing.T) {
 	t.Parallel()
 	startDevServer(t)
 	split := runHoist(t, "flag", "create", "search", "--enabled", "--split", "on=100%,off=0%").Stderr
-	require.Contains(t, split, "get the caller's default")
-	require.Contains(t, split, "hoist flag set search --default on")
+	require.Contains(t, split, "everyone gets on")
 	size := runHoist(t, "flag", "create", "size", "--type", "number", "--variant", "5", "--variant", "10", "--default", "10", "--enabled")
 	require.Contains(t, size.Stderr, "(the caller's default)")
 	require.Contains(t, size.Stderr, "--variant 5=5")
 	list := mustRun(t, "flag", "list", "-o", "json")
-	require.Contains(t, list, "Everyone except users without a key")
+	require.NotContains(t, list, "users without a key")
 	require.Contains(t, list, "Default in code")
 }

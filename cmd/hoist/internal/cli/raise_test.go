@@ -84,7 +84,7 @@ func TestScheduleList_NamesPlannedWritesAndOvertakenRaises(t *testing.T) {
 	require.NotContains(t, outputOf(t, "eval search --user ann --at 2099-04-01T09:00Z"), "SPLIT")
 }
 
-func TestFlagSet_AdvisesKeepingTheUsersOfARollout(t *testing.T) {
+func TestFlagSet_KeepsTheUsersOfAnAbortedRollout(t *testing.T) {
 	t.Parallel()
 	p := startProduction(t)
 	servedUsers := func() (served []bool) {
@@ -99,11 +99,7 @@ func TestFlagSet_AdvisesKeepingTheUsersOfARollout(t *testing.T) {
 	p.complete(p.advice(raise, "try: hoist (rollout status .*)"))
 	p.followHint("flag set beta --split on=20% --change Less", "rollout abort")
 
-	retry := regexp.MustCompile(`selects other users.*: hoist (rollout retry .*)`).FindStringSubmatch(p.complete(raise + " -e production"))
-	require.NotNil(t, retry)
-	require.NotContains(t, p.complete("flag set beta --split on=70% --change More -e production"), "selects other users")
-	p.complete("flag set beta --default off --change Back -e production")
-	p.complete(retry[1])
+	p.complete("flag set beta --split on=40% --change Again -e production")
 	require.Equal(t, before, servedUsers())
 }
 

@@ -164,10 +164,6 @@ func TestRoute_KeepsRequestsWithoutUserUntilTheirVariantHasNoShare(t *testing.T)
 	mustRun(t, "route", "set-split", "shop", "green=99%,blue=1%")
 	mustRun(t, "flag", "unkill", "slot")
 	requireOutput(t, "requests without cookie:uid go to green", "route", "status", "shop")
-
-	mustRun(t, "flag", "create", "unrouted", "--enabled")
-	mustRun(t, "flag", "set", "unrouted", "--split", "on=10%")
-	require.NotContains(t, mustRun(t, "flag", "get", "unrouted", "-o", "json"), `"missing"`)
 }
 
 func TestRoute_WarnsIfDefinitionMovesRequestsWithoutUser(t *testing.T) {
@@ -183,11 +179,12 @@ func TestRoute_WarnsIfDefinitionMovesRequestsWithoutUser(t *testing.T) {
 	}
 	const onePercent = "weights: [{variant: green, weight: 99000}, {variant: blue, weight: 1000}]"
 	const moves = "route shop moves all requests without cookie:uid from green to blue"
-	require.Contains(t, apply(onePercent, "--change", "One percent"), moves)
-	require.NotContains(t, apply("missing: green, "+onePercent), "without cookie:uid")
+	require.Contains(t, apply("missing: blue, "+onePercent, "--change", "One percent"), moves)
+	require.NotContains(t, apply(onePercent), "without cookie:uid")
+	requireOutput(t, "requests without cookie:uid go to green", "route", "status", "shop")
 	require.Contains(t, apply("missing: green, weights: [{variant: blue, weight: 100000}]"), "to green, although that target has 0%")
-	require.Contains(t, apply(onePercent), moves)
 
-	// A stored split without `missing` keeps its rule.
+	// A stored split without `missing` keeps its rule. Only a complete copy can remove that field.
+	require.Contains(t, apply("ranges: [{variant: blue, from: 0, to: 42949673}, {variant: green, from: 42949673, to: 4294967296}], "+onePercent), moves)
 	requireOutput(t, "requests without cookie:uid go to blue", "route", "set-split", "shop", "green=90%,blue=10%")
 }

@@ -21,14 +21,12 @@ func outputOfLines(t *testing.T, lines ...string) (printed string) {
 	return printed
 }
 
-func TestWarnings_AdviceKeepsStartTime(t *testing.T) {
+func TestWarnings_AdviseNoImmediateWriteForALaterOne(t *testing.T) {
 	t.Parallel()
 	startDevServer(t)
 	const launch = "flag set launch --split on=100% --start-at 14d"
 	require.NotContains(t, outputOfLines(t, "flag create launch --enabled --default off", launch+" --dry-run"), "hoist flag")
-	advice := regexp.MustCompile(`them too: hoist (.*)`).FindStringSubmatch(outputOfLines(t, launch))
-	require.NotNil(t, advice)
-	outputOfLines(t, advice[1])
+	outputOfLines(t, launch)
 	require.Contains(t, outputOfLines(t, "eval launch --user ann"), "false")
 	require.Contains(t, outputOfLines(t, "eval launch --at +15d"), "true")
 

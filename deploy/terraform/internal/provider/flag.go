@@ -9,6 +9,7 @@ import (
 
 	"github.com/hoistflags/hoist/evaluator"
 	"github.com/hoistflags/hoist/fsm/definitions/merge"
+	"github.com/hoistflags/hoist/fsm/definitions/splits"
 	"github.com/hoistflags/hoist/fsm/model"
 	"github.com/hoistflags/hoist/fsm/replay/enddate"
 	"github.com/hoistflags/hoist/internal/format/shortform"
@@ -122,11 +123,14 @@ func flagDocument(f *evaluator.Flag) document {
 	}).Canonical())
 }
 
-// inheritBuckets returns f with the salts and ranges of old where it omits them, for a comparison with old. Unlike Flag.Settle it invents
-// none, and accepts an invalid flag.
+// inheritBuckets returns f with the split options of old where it omits them, for a comparison with old. Unlike Flag.WithRanges it
+// invents none, and accepts an invalid flag.
 func inheritBuckets(f, old *evaluator.Flag) *evaluator.Flag {
 	return mapSplits(f, func(part string, s *evaluator.Split) {
 		if before := model.ServeAt(old, part); before != nil && before.Split != nil {
+			if splits.SameWeights(s, before.Split) {
+				splits.InheritOptions(s, before.Split)
+			}
 			s.Salt = cmp.Or(s.Salt, before.Split.Salt)
 			if len(s.Ranges) == 0 {
 				s.Ranges = before.Split.Ranges

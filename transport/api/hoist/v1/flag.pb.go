@@ -1931,8 +1931,8 @@ type PutFlagRequest struct {
 	Flag        *Flag                  `protobuf:"bytes,2,opt,name=flag,proto3" json:"flag,omitempty"`
 	// The end dates to set or to delete in the same write. Those of other targets stay.
 	TargetEnds []*TargetEnd `protobuf:"bytes,3,rep,name=target_ends,json=targetEnds,proto3" json:"target_ends,omitempty"`
-	// If a route follows the flag and the write changes the percentages of the default, the server sets the split's `missing`, so that
-	// requests without a user keep their variant until it has 0 %. Otherwise the split is stored as it was sent.
+	// Set it if the flag is an edited copy of the stored one. If the write changes the percentages of the default and leaves the split's
+	// `missing` unchanged, the server then chooses `missing` as if it were omitted.
 	KeepAnonymousTarget bool          `protobuf:"varint,4,opt,name=keep_anonymous_target,json=keepAnonymousTarget,proto3" json:"keep_anonymous_target,omitempty"`
 	Write               *WriteOptions `protobuf:"bytes,15,opt,name=write,proto3" json:"write,omitempty"`
 	unknownFields       protoimpl.UnknownFields

@@ -151,10 +151,10 @@ func itemsOf(c fsm.Content) (items []item) {
 	return items
 }
 
-// inheritFrom returns the item with what an apply keeps of the stored item: salts, ranges and the order of sets.
+// inheritFrom returns the item with what an apply keeps of the stored item: the options of splits, and the order of sets.
 func (it item) inheritFrom(stored item) item {
 	if it.list == "flags" {
-		it.content.Flags = []*evaluator.Flag{it.content.Flags[0].WithRanges(stored.content.Flags[0])}
+		it.content.Flags = []*evaluator.Flag{inheritSplits(it.content.Flags[0], stored.content.Flags[0])}
 	}
 	return it.inOrderOf(stored)
 }

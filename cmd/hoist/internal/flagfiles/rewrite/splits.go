@@ -7,21 +7,36 @@ import (
 	"slices"
 
 	"github.com/hoistflags/hoist/evaluator"
+	"github.com/hoistflags/hoist/fsm/definitions/splits"
 	"github.com/hoistflags/hoist/fsm/model"
 )
 
 // splitsOf returns the splits of a flag by rollout target.
 func splitsOf(f *evaluator.Flag) map[string]*evaluator.Split {
-	splits := map[string]*evaluator.Split{}
+	byTarget := map[string]*evaluator.Split{}
 	if f.Default != nil && f.Default.Split != nil {
-		splits[model.TargetDefault] = f.Default.Split
+		byTarget[model.TargetDefault] = f.Default.Split
 	}
 	for _, r := range f.Rules {
 		if r.Then.Split != nil {
-			splits[model.TargetRule+r.ID] = r.Then.Split
+			byTarget[model.TargetRule+r.ID] = r.Then.Split
 		}
 	}
-	return splits
+	return byTarget
+}
+
+// inheritSplits returns f with the options that its splits inherit from those of stored.
+func inheritSplits(f, stored *evaluator.Flag) *evaluator.Flag {
+	earlier := splitsOf(stored)
+	for target, written := range splitsOf(f) {
+		if splits.SameWeights(written, earlier[target]) {
+			serve := *model.ServeAt(f, target)
+			serve.Split = new(*written)
+			splits.InheritOptions(serve.Split, earlier[target])
+			f = model.WithServe(f, target, serve)
+		}
+	}
+	return f.WithRanges(stored)
 }
 
 // assignsLike reports whether the item, applied to an empty environment, gives each user of a split the variant that stored does.
@@ -71,10 +86,19 @@ func (it item) asUpdateOf(written item) item {
 		if !isListed && slices.Equal(joinRanges(evaluator.Reallocate(nil, serve.Split.Weights)), joinRanges(stored.Ranges)) {
 			serve.Split.Ranges = nil
 		}
+		if target == model.TargetDefault && serve.Split.Ranges == nil && isImplied(stored, old) {
+			serve.Split.Missing = ""
+		}
 		f = model.WithServe(f, target, serve)
 	}
 	it.content.Flags = []*evaluator.Flag{f}
 	return it
+}
+
+// isImplied reports whether a file can omit the `missing` of a stored split, because that variant has 100 %. If the file named it, callers
+// without a key would keep the variant after a cut. written is the split in the file, or nil.
+func isImplied(stored, written *evaluator.Split) bool {
+	return splits.ServedWeights(evaluator.Serve{Split: stored})[stored.Missing] == int(model.All) && (written == nil || written.Missing == "")
 }
 
 // weightsInOrderOf returns weights in the order of the written ones. If they have a new variant, it keeps them sorted, as the short form

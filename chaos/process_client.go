@@ -46,6 +46,7 @@ func (c processClient) write(ctx context.Context, flags hoistv1connect.FlagServi
 			Write:       options,
 		})
 	case Delete:
+		options.Confirmed = true // the workload evaluates the flags that it deletes
 		receipt, err = flags.Delete(ctx, &hoistv1.DeleteFlagRequest{Environment: in.Environment, Key: in.Key, Write: options})
 	case Enable, Disable:
 		receipt, err = flags.SetEnabled(ctx, &hoistv1.SetEnabledRequest{

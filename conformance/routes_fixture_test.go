@@ -114,7 +114,7 @@ func newProxyFixtureWithShopRoute(t *testing.T, proxy realProxy) *proxyFixture {
 func (f *proxyFixture) runCLI(args ...string) string { return f.server.runCLI(f.t, args...) }
 
 func (f *proxyFixture) createShopRouteForCheckout(to string, options ...string) {
-	f.runCLI(append([]string{"route", "create", "shop", "--flag", "checkout", "--user", "cookie:uid", "--to", to}, options...)...)
+	f.runCLI(append([]string{"route", "set", "shop", "--flag", "checkout", "--user", "cookie:uid", "--to", to}, options...)...)
 }
 
 func (f *proxyFixture) readFile(name string) string {

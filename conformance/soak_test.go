@@ -180,7 +180,7 @@ func (s *soakCluster) createAndDeleteFlag(i int) error {
 	key := fmt.Sprintf("deleted-%06d", i)
 	_, err := s.putFlag(i, key)
 	if err == nil {
-		_, err = s.sendAdminRequest(i, http.MethodDelete, "config/feature-flags/"+key, "")
+		_, err = s.sendAdminRequest(i, http.MethodDelete, "config/feature-flags/"+key, "", "Hoist-Confirm", "true")
 	}
 	return err
 }

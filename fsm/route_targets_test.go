@@ -86,7 +86,7 @@ func TestRouteTargets_RejectWriteUntilTargetIsAdded(t *testing.T) {
 			n := nodeWithShopRouteOnButtonFlag(t)
 			write := prepare(n)
 			require.Contains(t, n.requireRejected(model.KindInvalid, write).Detail,
-				"hoist route create shop -e dev --flag button --user cookie:uid --to red=v1,blue=v2,green=TARGET")
+				"hoist route set shop -e dev --flag button --user cookie:uid --to red=v1,blue=v2,green=TARGET")
 			n.mustApply(putShopRoute("red", "blue", "green"))
 			require.True(t, n.mustApply(write).Changed)
 		})

@@ -19,6 +19,7 @@ import (
 	"github.com/hoistflags/hoist/transport"
 	hoistv1 "github.com/hoistflags/hoist/transport/api/hoist/v1"
 	"github.com/hoistflags/hoist/transport/api/hoist/v1/hoistv1connect"
+	"github.com/hoistflags/hoist/transport/client"
 	"github.com/hoistflags/hoist/transport/internal/apitest"
 	"github.com/hoistflags/hoist/transport/wire"
 )
@@ -146,11 +147,32 @@ func TestWarnings_RemovingFlagInUse(t *testing.T) {
 				_, err = hoistv1connect.NewChangeServiceClient(f.network.httpClient, "http://a").Move(t.Context(),
 					&hoistv1.MoveChangeRequest{Id: id, Move: "cancel"}) // the write would name it as blocked
 				require.NoError(t, err)
-				receipt, err := write(f, nil)
+				if name != "prune" {
+					_, err = write(f, nil)
+					require.Equal(t, "unconfirmed", client.Info(err).GetDetail().GetCode())
+				}
+				receipt, err := write(f, &hoistv1.WriteOptions{Confirmed: true})
 				check(receipt.GetWarnings(), err)
 			})
 		})
 	}
+}
+
+func TestDeleteFlag_NeedsConfirmationOnlyIfInUse(t *testing.T) {
+	withFleetServingCheckout(t, func(t *testing.T, f *fleet) {
+		f.startServerWithConfig("a", nil)
+		time.Sleep(time.Minute) // in a bubble; the server has counted for the whole life of the next flag
+		f.node.PutFlagJSON(t, flagServingOff("unused", ""))
+		f.evaluateAsApplication("shop", "a", "checkout", `{}`)
+		f.mustRequest("DELETE", "a/api/v1/config/feature-flags/unused", "")
+
+		archived, err := evaluator.DecodeFlag([]byte(flagServingOff("checkout", `,"archived":true`)))
+		require.NoError(t, err)
+		_, err = f.flagServiceOfServerA().Put(t.Context(), &hoistv1.PutFlagRequest{Flag: wire.EncodeFlag(archived)})
+		require.Equal(t, "unconfirmed", client.Info(err).GetDetail().GetCode())
+		f.evaluateAsApplication("shop", "a", "checkout", `{}`)
+		f.mustRequest("DELETE", "a/api/v1/config/feature-flags/checkout", "", "Hoist-Confirm", "true")
+	})
 }
 
 func TestWarnings_PromotionThatArchivesFlagInUse(t *testing.T) {
@@ -331,7 +353,8 @@ func TestWarnings_HangingServerDelaysWritesOnlyBriefly(t *testing.T) {
 		}
 		require.Equal(t, 300*time.Millisecond, time.Since(begun), "only the first write waits")
 
-		done, err := f.flagServiceOfServerA().Delete(t.Context(), &hoistv1.DeleteFlagRequest{Key: "plain"})
+		done, err := f.flagServiceOfServerA().Delete(t.Context(),
+			&hoistv1.DeleteFlagRequest{Key: "plain", Write: &hoistv1.WriteOptions{Confirmed: true}})
 		require.NoError(t, err)
 		require.Len(t, done.GetReceipt().GetWarnings(), 1)
 		require.Regexp(t, "^partial data: usage is unknown for plain: .*server b", done.GetReceipt().GetWarnings()[0])

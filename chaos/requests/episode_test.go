@@ -163,6 +163,10 @@ func (e *episode) move(user string, r *request, action string, at slot) (moved r
 	if at > 0 {
 		body["scheduledAt"], line = e.formatSlot(at), line+" --at "+e.formatSlot(at)
 	}
+	if action == "approve" && !r.promotion { // a request that was edited needs its hash
+		read, _ := e.server.post(e.t, user, "/hoist.v1.ChangeService/Get", object{"id": r.ID})
+		body["diffHash"] = read.Change.DiffHash
+	}
 	e.record("%s: %s", user, line)
 	moved, status := e.server.post(e.t, user, "/hoist.v1."+r.service()+"/Move", body)
 	if status == http.StatusOK {

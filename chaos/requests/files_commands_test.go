@@ -30,11 +30,12 @@ segments:
 var commandScripts = []string{
 	"flag disable other; flag enable other; flag set other --default b; flag target other c t1; flag undo other",
 	"flag rule add other --if group=g2 --then c; flag rule disable other listed; flag rule enable other listed; flag rule remove other listed",
-	"flag set other --default c; flag edit other --yes; flag archive other; flag restore other --revision $REVISION",
-	"flag kill other --reason errors; flag unkill other; flag delete other; segment delete others",
-	"flag create other-new --enabled --default on; flag delete other-new; import --from flagd $FLAGD --force",
+	"flag set other --default c; flag edit other --yes; flag archive other --yes; flag restore other --revision $REVISION",
+	"flag kill other --reason errors; flag unkill other; flag delete other --yes; segment delete others",
+	"flag create other-new --enabled --default on; flag delete other-new --yes; import --from flagd $FLAGD --force",
 	"segment add others m2; segment remove others m1; segment edit others --yes; segment set others --include t1; " +
 		"segment restore others --revision $REVISION",
+	"segment create others-new --include t1; segment delete others-new",
 	"flag set other --default b; flag disable other; env revert --at $REVISION --yes",
 	"flag schedule create other --disable --at 2099-01-01T00:00:00Z; flag schedule pause $ID; flag schedule resume $ID; " +
 		"flag schedule delete $ID",
@@ -45,7 +46,8 @@ var commandScripts = []string{
 		"experiment pause $NAME; experiment resume $NAME; experiment ship $NAME b --reason decided",
 	"metric put sales --event purchase; experiment create $NAME --flag other --split a,b --metric sales; experiment start $NAME; " +
 		"experiment keep $NAME --reason decided",
-	"route create shop --flag other --user X-User --to a=v1,b=v2,c=v3; route set-split shop a=50%,b=50%; route delete shop",
+	"route create shop --flag other --user X-User --to a=v1,b=v2,c=v3; route set shop --flag other --user X-ID --to a=v1,b=v2,c=v3; " +
+		"route set-split shop a=50%,b=50%; route delete shop",
 	"flag disable other --change stop; change approve $ID --token $APPROVER; change apply $ID",
 	"flag disable other --change later; change schedule $ID --at 2099-01-01T00:00:00Z; change cancel $ID",
 	"flag set other --default b -e $SOURCE; promotion create $SOURCE $TARGET --flag other --validate; " +

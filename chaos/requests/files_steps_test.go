@@ -95,7 +95,7 @@ func (h *gitHistory) editLive(key string) {
 		"target":  {{"flag", "target", item, value, name}, {"flag", "target", item, old, name, "--remove"}},
 		"default": {{"flag", "set", item, "--default", value}},
 		"field":   {{"flag", "set", item, "--value", h.live.limitsJSON()}},
-		"value":   {{"flag", "set", item, "--value", value}, {"flag", "delete", item}},
+		"value":   {{"flag", "set", item, "--value", value}, {"flag", "delete", item, "--yes"}},
 	}[part]
 	args := setAndRemove[0]
 	switch {

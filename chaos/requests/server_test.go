@@ -152,6 +152,7 @@ type response struct {
 // storedRequest is a change request or a promotion as the server reports it.
 type storedRequest struct {
 	ID, Status, Cause string
+	DiffHash          string
 	ScheduledAt       time.Time
 	ExecutedRevision  uint64 `json:",string"`
 	Blockers          []struct{ Message string }

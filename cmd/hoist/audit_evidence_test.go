@@ -50,7 +50,7 @@ func (q quarter) work() {
 	q.run("dana", "segment", "set", "beta", "--include", "ann")
 	q.run("admin", "env", "policy", "--protected", "--rollouts", "approval")
 	q.request("Before the upgrade", "flag", "set", "legacy", "--default", "on")
-	q.run("admin", "cluster", "finalize")
+	q.run("admin", "cluster", "finalize", "--yes")
 
 	q.run("admin", "env", "policy", "--protected=false", "--comment", "incident 7")
 	q.run("dana", "flag", "set", "search", "--default", "on")

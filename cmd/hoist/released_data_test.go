@@ -213,6 +213,6 @@ func requireUpgradeMovesNoUser(t *testing.T, dir string, keys ...string) {
 		require.Equal(t, string(want), string(served))
 	}
 	requireSameUsers(fsm.OldestLiveVersion)
-	mustRun(t, "cluster", "finalize")
+	mustRun(t, "cluster", "finalize", "--yes")
 	requireSameUsers(fsm.StateVersion)
 }

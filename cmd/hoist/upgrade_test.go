@@ -43,9 +43,9 @@ func TestUpgrade_DowngradeWindowEnds(t *testing.T) {
 	t.Run("ends on request", func(t *testing.T) {
 		hoisttest.StartServer(t, "--data-dir", unpackReleasedDir(t, previousRelease, "bolt"), "--insecure-no-auth")
 		mustRun(t, "health", "--current", "--wait")
-		require.Contains(t, mustRun(t, "cluster", "finalize"), "is active")
+		require.Contains(t, mustRun(t, "cluster", "finalize", "--yes"), "is active")
 		require.Equal(t, fsm.StateVersion, activeVersion(t))
-		require.True(t, strings.HasPrefix(mustRun(t, "cluster", "finalize"), "cluster version"), "twice is once")
+		require.True(t, strings.HasPrefix(mustRun(t, "cluster", "finalize", "--yes"), "cluster version"), "twice is once")
 	})
 }
 

@@ -25,7 +25,7 @@ func TestRemote_DeliversChanges(t *testing.T) {
 		require.Equal(s, []string{"search"}, c.waitForEvent("CHANGED").Flags)
 		require.Equal(s, false, c.evaluateBooleanForAnn("search").Value)
 
-		s.runCLI("flag delete search")
+		s.runCLI("flag delete search --yes")
 		require.Equal(s, []string{"search"}, c.waitForEvent("CHANGED").Flags)
 		require.Equal(s, "FLAG_NOT_FOUND", c.evaluateBooleanForAnn("search").ErrorCode)
 	})

@@ -33,7 +33,7 @@ func TestStream_DeliversChanges(t *testing.T) {
 		require.Equal(s, serviceMessage{Value: false, Variant: "off", Reason: "STATIC", Label: "kill"}, c.evaluateBooleanForAnn("payments"))
 		require.Equal(s, serviceMessage{Value: false, Variant: "off", Reason: "PREREQUISITE_FAILED"}, c.evaluateBooleanForAnn("checkout"))
 
-		s.runCLI("flag delete search")
+		s.runCLI("flag delete search --yes")
 		require.Equal(s, []string{"search"}, c.waitForEvent("CHANGED").Flags)
 		require.Equal(s, "FLAG_NOT_FOUND", c.evaluateBooleanForAnn("search").ErrorCode)
 	})

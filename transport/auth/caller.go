@@ -33,6 +33,7 @@ const (
 
 	HeaderGuard         = "Hoist-Guard"          // duration for which the write is guarded, or off
 	HeaderGuardTemplate = "Hoist-Guard-Template" // template of that guard
+	HeaderConfirm       = "Hoist-Confirm"        // true confirms a write that is otherwise rejected as unconfirmed
 )
 
 const (

@@ -147,6 +147,9 @@ func parameters(query map[string]jsontext.Value) document {
 				"guard that the environment's policy would start."),
 		"Template": header(auth.HeaderGuardTemplate,
 			"Key of a plan template. The guard measures those of its metrics that have `scope: global`."),
+		"Confirm": header(auth.HeaderConfirm,
+			"The value `true` confirms a write that deletes or archives a flag that may be in use, or that restores a version which "+
+				"serves what a kill has turned off."),
 		"Match": header("If-Match",
 			"The write fails with 412 unless the object has this ETag. The value * requires only that the object exists."),
 		"NoneMatch": header("If-None-Match", "The ETag of an earlier response; returns 304 if nothing changed."),
@@ -187,7 +190,7 @@ func (op operation) render(method, path string, permission auth.Permission) docu
 		common = append(common, "Match")
 	}
 	if op.Answers["202"] == "Waiting" {
-		common = append(common, "Change", "ChangeID", "StartAt")
+		common = append(common, "Change", "ChangeID", "StartAt", "Confirm")
 	}
 	for _, name := range common {
 		params = append(params, ref("parameters", name))

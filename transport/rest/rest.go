@@ -203,6 +203,7 @@ func parseWriteOptions(w http.ResponseWriter, r *http.Request) (*hoistv1.WriteOp
 		StartAt:       r.Header.Get(auth.HeaderStartAt),
 		Guard:         r.Header.Get(auth.HeaderGuard),
 		GuardTemplate: r.Header.Get(auth.HeaderGuardTemplate),
+		Confirmed:     r.Header.Get(auth.HeaderConfirm) == "true",
 	}
 	key := r.Header.Get(apierror.HeaderIdempotency)
 	if key == "" {

@@ -1,1 +1,1 @@
-import"./chunk-FQIEOI3T.js";
+import"./chunk-342BMCD7.js";

@@ -59,7 +59,7 @@ func Weights(serve *evaluator.Serve) map[string]model.Percent {
 	return weights
 }
 
-// List returns the targets of a route as the option --to of "hoist route create" takes them.
+// List returns the targets of a route as the option --to of "hoist route set" takes them.
 func List(route *model.RoutePlan) string {
 	pairs := make([]string, len(route.Targets))
 	for i, t := range route.Targets {

@@ -11,7 +11,7 @@ const (
 	CodeRemoved       = "removed"
 	CodeNoDifference  = "no-difference"
 	CodeServesNobody  = "serves-nobody"
-	CodeSplitInRule   = "split-in-rule"
+	CodeWeakenedKill  = "weakened-kill"
 	CodeUndoesWrite   = "undoes-write"
 	CodeUnusedSegment = "segment.unused"
 
@@ -21,6 +21,7 @@ const (
 	CodeWorkloadLimit         = "workload-limit"
 	CodeAuthorLacksPermission = "author-lacks-permission"
 	CodeMemoryNeeded          = "memory-needed"
+	CodeUnconfirmed           = "unconfirmed"
 )
 
 // ErrorCode returns the code that refines the kind of an error, or "". A server calls it because the state machine stores its errors as

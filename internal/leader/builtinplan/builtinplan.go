@@ -121,6 +121,9 @@ func (o Options) StartCommand(r *model.Rollout, environment string) string {
 	for _, weight := range o.Steps {
 		steps = append(steps, strings.TrimSuffix(weight.String(), "%"))
 	}
+	if len(steps) > 0 && !slices.Contains(o.Steps, model.All) { // the completion of a plan gives 100 % without a step
+		steps = append(steps, "100")
+	}
 	addIf(r.Plan().Controls != "", "--controls", r.Controls)
 	addIf(target.By != "", "--by", target.By)
 	addIf(len(steps) > 0 && !slices.Equal(o.Steps, defaultSteps), "--steps", strings.Join(steps, ","))

@@ -25,7 +25,7 @@ def test_client_kill_reaches_threads_and_lists_affected_flags(hoist: Hoist, conn
     assert heard.next("CHANGED").flags == ("new-checkout", "payments-v2")
     hoist.run("segment add beta-testers zoe")
     assert heard.next("CHANGED").flags == ("new-checkout",)
-    hoist.run("flag delete gift-cards")
+    hoist.run("flag delete gift-cards --yes")
     assert heard.next("CHANGED").flags == ("gift-cards",)
     assert flags.boolean_details("gift-cards", True).error_code == "FLAG_NOT_FOUND"
 

@@ -1,6 +1,7 @@
 package impact
 
 import (
+	"context"
 	"fmt"
 	"slices"
 	"time"
@@ -45,6 +46,17 @@ func keysOf(removals []removal) (keys []string) {
 		keys = append(keys, r.key)
 	}
 	return keys
+}
+
+// InUse returns why applications may still evaluate a flag of env, or nothing if the flag can be removed. action is "deleting it" or
+// "archiving it". It queries the other servers.
+func (checker *Checker) InUse(ctx context.Context, env *fsm.Environment, key, action string) problem.List {
+	found := checker.findUses(ctx, env, []removal{{key: key, action: action}})
+	return append(found.warnings, found.caveats...)
+}
+
+func (checker *Checker) findUses(ctx context.Context, env *fsm.Environment, removals []removal) findings {
+	return checkRemovals(env, removals, checker.Usage(ctx, env, usage.Query{Window: window, Flags: true, Keys: keysOf(removals)}))
 }
 
 // checkRemovals warns about the removed flags that applications use or may use, according to their cleanup verdicts for the window. env

@@ -68,10 +68,7 @@ func (checker *Checker) checkClients(ctx context.Context, state *fsm.State, w Wr
 	scope := model.Scope{Tenant: w.Before.Tenant(), Environment: w.Before.Key()}
 	var checks []func(context.Context) findings
 	if removals := c.removals(); len(removals) > 0 {
-		checks = append(checks, func(ctx context.Context) findings {
-			return checkRemovals(w.Before, removals,
-				checker.Usage(ctx, w.Before, usage.Query{Window: window, Flags: true, Keys: keysOf(removals)}))
-		})
+		checks = append(checks, func(ctx context.Context) findings { return checker.findUses(ctx, w.Before, removals) })
 	}
 	connected := func(ctx context.Context) audience {
 		return checker.readers.get(scope, committed, func() audience { return audienceOf(checker.Clients(ctx, scope)) })

@@ -39,6 +39,9 @@ func (changes Changes) Transition(ctx context.Context, req Request, find ChangeF
 			return nil, err
 		}
 		if move.Action == fsm.ChangeActionApprove && move.Hash == "" {
+			if err := checkUnedited(change, req.Caller.Actor); err != nil {
+				return nil, err
+			}
 			move.Hash = coverage.Of(state, env, change, time.Now()).ReviewHash()
 		}
 		move.Scope = req.Caller.Scope(env.Key())
@@ -90,6 +93,19 @@ func (changes Changes) ProposeValue(
 			Commands: []fsm.Command{put},
 		}, fsm.Check(put)
 	}))
+}
+
+// checkUnedited rejects an approval without a hash if the request was edited since it was opened, because the approver may have read it
+// before that. The state machine rejects the approval of an author, and of a closed request.
+func checkUnedited(c *fsm.Change, approver model.Actor) error {
+	isEdit := func(e fsm.ChangeEvent) bool { return e.Action == fsm.ChangeActionEdit }
+	isApprover := func(author model.Actor) bool { return author.ID == approver.ID }
+	if !c.Open() || !slices.ContainsFunc(c.Events, isEdit) || slices.ContainsFunc(c.Authors(), isApprover) {
+		return nil
+	}
+	return &model.Error{Kind: model.KindState, Op: "change.approve",
+		Detail: "the request was edited since it was opened; review it, and approve it with the hash of the diff that you have read " +
+			"(--hash, or diffHash in the API)"}
 }
 
 // ProposeToggle opens a change request that inverts a flag's enabled state. The target state is fixed now, not at approval.

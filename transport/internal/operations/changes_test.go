@@ -33,7 +33,11 @@ func TestChangesMove_BindsApprovalToDiffThatServerHas(t *testing.T) {
 	require.Error(t, err)
 	require.Empty(t, f.storedChange(id).Approvals)
 	f.node.beforePropose = nil
-	f.moveChange(f.admin, id, fsm.ChangeActionApprove)
+	approve := fsm.TransitionChange{ID: id, Action: fsm.ChangeActionApprove}
+	_, err = f.Changes.Transition(t.Context(), f.request(f.admin), operations.FindChange, approve)
+	require.ErrorContains(t, err, "was edited since it was opened")
+	approve.Hash = f.storedChange(id).Hash
+	f.accepted(f.Changes.Transition(t.Context(), f.request(f.admin), operations.FindChange, approve))
 	require.Equal(t, fsm.ChangeApproved, f.storedChange(id).Status)
 }
 

@@ -64,3 +64,31 @@ func settingConflict(verb string, scope model.Scope, setting string) error {
 	return scope.Target(model.ObjectEnvironment, scope.Environment).Annotate(&model.Error{Kind: model.KindConflict, Op: verb,
 		Detail: "the " + setting + " was changed meanwhile; read it again and repeat the change"})
 }
+
+// checkHasRevision rejects an expected revision that could not detect a concurrent write, because the object has no revision of its own.
+// A freeze is a stop, so it runs nevertheless.
+func checkHasRevision(cmd fsm.Command, expected *uint64) error {
+	if expected == nil {
+		return nil
+	}
+	object, remedy := "", "omit it"
+	switch cmd.(type) {
+	case fsm.SetPolicy:
+		object, remedy = "a policy", "use hoist env policy --if-policy, or SetPolicyRequest.expected"
+	case fsm.PutBudget:
+		object, remedy = "an error budget", "omit it, or use SetBudgetRequest.expected"
+	case fsm.OrderEnvironments:
+		object = "the order of environments"
+	case fsm.Unfreeze:
+		object = "a freeze"
+	case fsm.PutMetric, fsm.DeleteMetric:
+		if *expected == 0 { // "must not exist" is checked
+			return nil
+		}
+		object = "a metric"
+	default:
+		return nil
+	}
+	return &model.Error{Kind: model.KindInvalid, Op: cmd.Verb(),
+		Detail: object + " has no revision, so an expected revision cannot detect a concurrent change; " + remedy}
+}

@@ -44,6 +44,12 @@ func (s TemplateStart) builtInPlan(checks builtinplan.Checks) (*model.PlanTempla
 		}
 		previous = weight
 	}
+	if len(s.Steps) > 0 && previous != model.All {
+		percentage := strings.TrimSuffix(previous.String(), "%")
+		return nil, FieldProblem("/steps", "plan.steps", fmt.Sprintf(
+			"a rollout ends with all users, so the last step must be 100; to stay at %s %%, use hoist flag set %s --split %s=%[1]s%%",
+			percentage, s.Flag, cmp.Or(s.Variant, "on")))
+	}
 	if s.NoAnalysis && (len(s.Allow) > 0 || s.Analysis) {
 		return nil, FieldProblem("/allow", "plan.requests", "a rollout without analysis compares no requests; omit one of the two options")
 	}

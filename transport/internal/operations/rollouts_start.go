@@ -82,14 +82,19 @@ func (s rolloutStart) command() fsm.Command { return s.followedBy(s.Scope, s.Sta
 
 // preview returns the rollout that the start would create if it had its approvals, or nil if it would fail or change nothing.
 func (s rolloutStart) preview(state *fsm.State, env *fsm.Environment, actor model.Actor) *model.Rollout {
-	if fsm.Check(s.command()) != nil {
+	return previewRollout(state, env, actor, s.command(), s.Plan)
+}
+
+// previewRollout is [rolloutStart.preview] for a command that starts the plan.
+func previewRollout(state *fsm.State, env *fsm.Environment, actor model.Actor, cmd fsm.Command, plan *model.Plan) *model.Rollout {
+	if fsm.Check(cmd) != nil {
 		return nil
 	}
-	after, err := state.AfterCommands(env, actor, commandsOf(s.command()))
+	after, err := state.AfterCommands(env, actor, commandsOf(cmd))
 	if err != nil {
 		return nil
 	}
-	r, _ := after.Rollout(model.RolloutID(s.Plan.Name, state.Index()+1))
+	r, _ := after.Rollout(model.RolloutID(plan.Name, state.Index()+1))
 	return r
 }
 
@@ -105,13 +110,13 @@ type TemplateStart struct {
 	Variant string           `json:"variant,omitempty"`
 	Value   *evaluator.Value `json:"value,omitzero"` // For a config: the value to roll out.
 	// Part of the flag that the rollout changes: `rule:ID` for the rule with that ID, or `default` for what the flag serves when no rule
-	// matches. Default: `default`.
+	// matches. Default: `default`. It is required if only a rule serves the variant to a percentage of its users.
 	Controls string `json:"controls,omitempty"`
 	// Context attribute whose value is hashed to assign a user to a variant. It replaces the template's `target.by`.
 	By string `json:"by,omitempty"`
 	// Values, by name, that replace those in the template's `analysis.args` for this rollout.
 	Args map[string]string `json:"args,omitempty"`
-	// For the built-in plan: its percentages. Default: 10, 25, 50 and 100.
+	// For the built-in plan: its percentages, of which the last is 100. Default: 10, 25, 50 and 100.
 	Steps []model.Percent `json:"steps,omitempty"`
 	// For the built-in plan: how long each percentage is held. Default: 5m.
 	Hold *model.Duration `json:"hold,omitzero"`

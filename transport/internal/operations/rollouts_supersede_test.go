@@ -27,13 +27,13 @@ func TestSupersede_ChangesOnlyWhatItNames(t *testing.T) {
 	plan.Steps = []model.Step{{SetWeight: new(model.All / 4)}, {Hold: &model.Hold{For: 7_200_000}}}
 	f.apply(fsm.StartRollout{Scope: dev, Plan: plan})
 
-	out, err := f.startCheckout(operations.TemplateStart{Steps: []model.Percent{model.All / 2}}, true)
+	out, err := f.startCheckout(operations.TemplateStart{Steps: []model.Percent{model.All / 2, model.All}}, true)
 	require.NoError(t, err)
 	require.Len(t, f.env(dev).LiveRollouts(), 1)
 	running := f.env(dev).LiveRollouts()[0]
 	require.Equal(t, running.ID, out.GetRollout().GetId())
 	want := *plan
-	want.Steps = []model.Step{{SetWeight: new(model.All / 2)}, plan.Steps[1]}
+	want.Steps = []model.Step{{SetWeight: new(model.All / 2)}, plan.Steps[1], {SetWeight: new(model.All)}, plan.Steps[1]}
 	require.JSONEq(t, string(model.MustEncode(want)), string(model.MustEncode(running.Plan())))
 
 	_, err = f.startCheckout(operations.TemplateStart{Allow: []string{"4xx"}}, true)

@@ -82,7 +82,7 @@ func TestWithOffTarget_KillAvoidsCandidate(t *testing.T) {
 func TestRouteWarnings_FollowWriteOfRouteAndStopOfFlag(t *testing.T) {
 	t.Parallel()
 	const warning = "route web has no target for off, the off variant of flag pay, so a kill or a disable sends all traffic to blue; " +
-		"to add a target: hoist route create web --flag pay --user X-User --to on=blue,off=TARGET"
+		"to add a target: hoist route set web --flag pay --user X-User --to on=blue,off=TARGET"
 	f := newFixture(t)
 	f.putFlags(dev, booleanFlag(t, "pay"), booleanFlag(t, "other"))
 	plan := payRoute("blue")

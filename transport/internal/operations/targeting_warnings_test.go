@@ -99,7 +99,7 @@ func TestLostLaunchWarning_NamesScheduleThatOnlyEnablesFlag(t *testing.T) {
 		"request after the window":           {checkoutDisabled, checkoutServingOff, window, startingIn("pilot", 4), ""},
 		"request after a recurring schedule": {checkoutDisabled, checkoutServingOff, recurring, startingIn("pilot", 4), early},
 		"already enabled":                    {checkoutServingOn, checkoutServingOff, once, nil, ""},
-		"still disabled":                     {checkoutDisabled, checkoutDisabledWithOff, once, nil, ""},
+		"still disabled":                     {checkoutDisabled, checkoutDisabledWithOff, once, nil, lost},
 		"default was off":                    {checkoutDisabledWithOff, checkoutServingOff, once, nil, ""},
 	} {
 		t.Run(name, func(t *testing.T) {

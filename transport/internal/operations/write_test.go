@@ -201,16 +201,16 @@ func TestWrite_DryRunStoresNothing(t *testing.T) {
 	require.True(t, f.mustPut(dev, booleanFlag(t, "pay"), &writeOptions{RequestId: "put", DryRun: true}).GetDryRun())
 }
 
-func TestWrite_WarnsOfRevisionThatProtectsNothing(t *testing.T) {
+func TestWrite_RejectsRevisionThatProtectsNothing(t *testing.T) {
 	t.Parallel()
 	f := newFixture(t)
-	const warning = "does not detect a concurrent change of the policy"
-	set := func(expected *uint64) []string {
+	set := func(expected *uint64) error {
 		req := f.request(f.admin, &writeOptions{ExpectedRevision: expected})
-		return f.accepted(f.Environments.SetPolicy(t.Context(), req, dev, model.Policy{MaxStep: new(50_000)}, false, nil)).GetWarnings()
+		_, err := f.Environments.SetPolicy(t.Context(), req, dev, model.Policy{MaxStep: new(50_000)}, false, nil)
+		return err
 	}
-	requireLines(t, 0, set(nil), warning)
-	requireLines(t, 1, set(new(f.env(dev).Revision())), warning)
+	require.NoError(t, set(nil))
+	require.ErrorContains(t, set(new(f.env(dev).Revision())), "--if-policy")
 }
 
 func TestNewMessageRequest_IdentifiesWriteByContent(t *testing.T) {
@@ -265,6 +265,8 @@ func TestWrite_WarnsOfUndoThatBypassesKill(t *testing.T) {
 	independent := f.mustPut(dev, booleanFlag(t, "pay")).GetRevision()
 	f.putFlags(dev, booleanFlag(t, "base"), flagWithPrerequisite(t, "pay", "base"))
 	f.apply(fsm.Kill{Scope: dev, Key: "base", Reason: "incident"})
-	receipt := f.accepted(f.Items.Restore(t.Context(), f.request(f.admin), flagRef(dev, "pay"), independent))
+	_, err := f.Items.Restore(t.Context(), f.request(f.admin), flagRef(dev, "pay"), independent)
+	require.ErrorContains(t, err, "write.confirmed")
+	receipt := f.accepted(f.Items.Restore(t.Context(), f.request(f.admin, &writeOptions{Confirmed: true}), flagRef(dev, "pay"), independent))
 	requireLines(t, 1, linesWith(receipt.GetWarnings(), "base"), "kill")
 }

@@ -50,12 +50,12 @@ const (
 
 // The codes of warnings without a label.
 const (
-	Blocked       Code = "blocked"       // a scheduled change cannot run
-	Released      Code = "released"      // a change that a freeze held is applied
-	Guard         Code = "guard"         // a guard is ignored, doubtful or still running
-	FailedBefore  Code = "failed-before" // the write serves again what has failed a guard or a rollout
-	WeakenedKill  Code = "weakened-kill" // an object may serve what a kill has turned off
-	KeptOff       Code = "kept-off"      // an emergency stop left a rollout or an experiment in effect
+	Blocked       Code = "blocked"               // a scheduled change cannot run
+	Released      Code = "released"              // a change that a freeze held is applied
+	Guard         Code = "guard"                 // a guard is ignored, doubtful or still running
+	FailedBefore  Code = "failed-before"         // the write serves again what has failed a guard or a rollout
+	WeakenedKill  Code = phrase.CodeWeakenedKill // an object may serve what a kill has turned off
+	KeptOff       Code = "kept-off"              // an emergency stop left a rollout or an experiment in effect
 	UnsafeToShip  Code = "unsafe-to-ship"
 	NoMatch       Code = "no-match"   // a name in the write refers to nothing
 	Ignored       Code = "ignored"    // an option of the write has no effect
@@ -74,7 +74,6 @@ const (
 
 	AnonymousTarget  Code = "anonymous-target"        // a route's requests without a user move, or stay at a target with 0 %
 	AbortedBefore    Code = "aborted-before"          // the last rollout of the same candidate was aborted
-	SplitInRule      Code = phrase.CodeSplitInRule    // a rollout controls the default, although the percentage is in a rule
 	DuringFreeze     Code = "during-freeze"           // the write can give a frozen flag to more users
 	RejectedBefore   Code = "rejected-before"         // a request repeats an edit that a reviewer has rejected
 	DiffersFromFiles Code = "differs-from-files"      // a FlagSet that does not keep drift will overwrite the write

@@ -26,6 +26,7 @@ type changeActionRequest struct {
 	Force bool `json:"force,omitzero"`
 	// The `diffHash` of the change request or promotion as you reviewed it. If the diff has changed since, the request fails with a
 	// conflict.
+	// An approval needs it if the request was edited since it was opened.
 	DiffHash string `json:"diffHash,omitempty"`
 	// When to apply the change: an RFC 3339 time, or a local time in the time zone `timezone`.
 	ScheduledAt string `json:"scheduledAt,omitempty"`

@@ -30,7 +30,7 @@ const (
 // that has no effect.
 func withFlagWarnings(check writeCheck) writeCheck {
 	return func(ctx context.Context, state *fsm.State, w impact.Write) problem.List {
-		var starts, kills, targeting, tags problem.List
+		var starts, kills, targeting problem.List
 		write := w.ItemEffect
 		if write == nil {
 			write = fsm.EffectBetween(w.Before, w.After)
@@ -47,13 +47,11 @@ func withFlagWarnings(check writeCheck) writeCheck {
 				targeting = slices.Concat(targeting, targetingWarning(edit), flagClauseWarnings(edit),
 					lostLaunchWarning(edit, w.StartTime))
 				starts = append(starts, startWarnings(edit)...)
-				tags = append(tags, replacedTagsWarning(edit)...)
 			}
 		}
 		return slices.Concat(freezeWarning(w, write), starts.Limit(maxFlagWarnings, "%d more warnings about rollouts"),
 			kills.Limit(maxFlagWarnings, "%d more warnings about killed flags"),
-			targeting.Limit(maxFlagWarnings, moreUniformFlags),
-			tags.Limit(maxFlagWarnings, "%d more flags lose tags"), check(ctx, state, w))
+			targeting.Limit(maxFlagWarnings, moreUniformFlags), check(ctx, state, w))
 	}
 }
 

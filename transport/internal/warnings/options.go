@@ -15,33 +15,14 @@ func (*Checker) clusterTimeWarnings(_ context.Context, w *Write) problem.List {
 	return nil
 }
 
-// revisionWarnings returns a warning if the expected revision of a command cannot detect a concurrent write to the same object. Such
-// objects have no revision of their own. Earlier releases accepted these requests, so they cannot be rejected.
-func revisionWarnings(cmd fsm.Command, expected *uint64) problem.List {
-	if expected == nil {
+// freezeRevisionWarning reports that the expected revision of a freeze detects nothing. A freeze is a stop, so it is not rejected for that.
+func freezeRevisionWarning(cmd fsm.Command, isConditional bool) problem.List {
+	if _, freezes := cmd.(fsm.Freeze); !freezes || !isConditional {
 		return nil
 	}
-	var object, remedy string
-	switch cmd.(type) {
-	case fsm.SetPolicy:
-		object, remedy = "the policy", "use hoist env policy --if-policy, or SetPolicyRequest.expected"
-	case fsm.PutBudget:
-		object, remedy = "the error budget", "use SetBudgetRequest.expected"
-	case fsm.OrderEnvironments:
-		object = "the order of environments"
-	case fsm.Freeze, fsm.Unfreeze:
-		object = "a freeze"
-	case fsm.PutMetric, fsm.DeleteMetric:
-		if *expected == 0 { // "must not exist" is checked
-			return nil
-		}
-		object = "a metric"
-	default:
-		return nil
+	return problem.List{
+		problem.New(problem.Ignored, "the expected revision does not detect a concurrent change of a freeze, which has no revision"),
 	}
-	warning := problem.New(problem.Ignored, "the expected revision does not detect a concurrent change of %s, which has no revision",
-		object)
-	return problem.List{warning.WithRemedy(remedy)}
 }
 
 // emptyScheduleWarnings reports a write with a start time that has scheduled nothing, such as flag files that match today's flags.

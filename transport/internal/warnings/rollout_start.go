@@ -5,12 +5,10 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/hoistflags/hoist/evaluator"
 	"github.com/hoistflags/hoist/fsm"
 	"github.com/hoistflags/hoist/fsm/model"
 	"github.com/hoistflags/hoist/fsm/replay/flagrule"
 	"github.com/hoistflags/hoist/internal/explain/sentence"
-	"github.com/hoistflags/hoist/internal/leader/builtinplan"
 	"github.com/hoistflags/hoist/transport/internal/problem"
 )
 
@@ -20,7 +18,7 @@ func startWarnings(edit flagEdit) (warnings problem.List) {
 		id := strings.TrimPrefix(x.Owner, model.OwnerRollout)
 		r, isRollout := edit.after.Rollout(id)
 		if _, existed := edit.before.Rollout(id); isRollout && !existed {
-			warnings = slices.Concat(warnings, previousRolloutWarning(edit.before, r), splitInRuleWarning(edit.after, edit.written, r))
+			warnings = append(warnings, previousRolloutWarning(edit.before, r)...)
 		}
 	}
 	return warnings
@@ -63,40 +61,4 @@ func describeLostUsers(old, r *model.Rollout) string {
 		return "members of its rings"
 	}
 	return ""
-}
-
-// splitInRuleWarning reports a rollout that controls the default only because its plan names nothing, although a rule has the percentage.
-func splitInRuleWarning(env *fsm.Environment, f *evaluator.Flag, r *model.Rollout) problem.List {
-	if r.Plan().Controls != "" || r.InitialWeight() > 0 {
-		return nil
-	}
-	for _, rule := range f.WithoutDisabledRules().Rules {
-		weight := model.Percent(flagrule.WeightsOf(rule.Then)[r.Candidate])
-		raise := describeStart(env, r, model.TargetRule+rule.ID)
-		if weight == model.All {
-			weight, raise = model.Percent(evaluator.SelectedFraction(rule.If)), "edit the share in its condition"
-		}
-		if weight == 0 || weight == model.All {
-			continue
-		}
-		warning := problem.New(problem.SplitInRule,
-			"rule %s of flag %s stays at %s, because this rollout gives %s to the users who match no rule",
-			rule.ID, f.Key, weight, r.Candidate)
-		return problem.List{warning.About(model.ObjectFlag, f.Key).WithRemedy(fmt.Sprintf(
-			"to raise the rule instead, abort this rollout if it has started, and %s; to choose the default, %s",
-			raise, describeStart(env, r, model.TargetDefault)))}
-	}
-	return nil
-}
-
-// describeStart returns how to start the plan of a rollout on a default or rule.
-func describeStart(env *fsm.Environment, r *model.Rollout, controls string) string {
-	if options, isBuiltIn := builtinplan.OptionsOf(r); isBuiltIn {
-		return fmt.Sprintf("run `%s --controls %s`", options.StartCommand(r, env.Key()), controls)
-	}
-	if r.Template != "" {
-		return fmt.Sprintf("run `hoist rollout start %s --variant %s --template %s -e %s --controls %s`",
-			r.Flag, r.Candidate, r.Template, env.Key(), controls)
-	}
-	return fmt.Sprintf("start it with `--controls %[1]s`, or with `controls: %[1]s` in a plan file", controls)
 }

@@ -21,7 +21,7 @@ func OfRoute(env *fsm.Environment, route *model.Route) (warnings problem.List) {
 		return nil
 	}
 	add := func(variant, message string) {
-		command := fmt.Sprintf("hoist route create %s --flag %s --user %s --to %s,%s=TARGET",
+		command := fmt.Sprintf("hoist route set %s --flag %s --user %s --to %s,%s=TARGET",
 			route.Key, route.Flag, route.User, routetarget.List(&route.RoutePlan), variant)
 		warning := problem.New(problem.NoTarget, "%s", message).WithCommand("to add a target", command)
 		if variant == "" {

@@ -78,7 +78,7 @@ func targetingWarning(edit flagEdit) problem.List {
 	return problem.List{warning.About(model.ObjectFlag, key)}
 }
 
-// lostLaunchWarning reports that a write has enabled a flag with its off variant as the new default, while a schedule waits to release the
+// lostLaunchWarning reports that a write has made the off variant the default of a disabled flag, while a schedule waits to release the
 // earlier default by enabling the flag. startTime is when the write takes effect, in unix ms, or 0 for now.
 func lostLaunchWarning(edit flagEdit, startTime int64) problem.List {
 	after, key, old, f := edit.after, edit.key, edit.old, edit.written
@@ -86,7 +86,7 @@ func lostLaunchWarning(edit flagEdit, startTime int64) problem.List {
 		return nil
 	}
 	defaultsToOff := func(f *evaluator.Flag) bool { return f.Off != "" && f.Default != nil && f.Default.Variant == f.Off }
-	if old.Enabled || !f.Enabled || defaultsToOff(old) || !defaultsToOff(f) {
+	if old.Enabled || defaultsToOff(old) || !defaultsToOff(f) {
 		return nil
 	}
 	precedesWrite := func(instant string) bool { return instant != "" && instant <= model.Instant(startTime) }

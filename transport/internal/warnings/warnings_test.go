@@ -12,16 +12,11 @@ import (
 	"github.com/hoistflags/hoist/transport/internal/problem"
 )
 
-func TestRevisionWarnings_NameObjectsWithoutRevision(t *testing.T) {
+func TestFreezeRevisionWarning_ConcernsOnlyConditionalFreezes(t *testing.T) {
 	t.Parallel()
-	for object, command := range map[string]fsm.Command{
-		"the error budget": fsm.PutBudget{}, "the order of environments": fsm.OrderEnvironments{}, "a freeze": fsm.Unfreeze{},
-		"a metric": fsm.PutMetric{},
-	} {
-		require.Contains(t, revisionWarnings(command, new(uint64(7)))[0].Message, "concurrent change of "+object)
-	}
-	require.Empty(t, revisionWarnings(fsm.PutMetric{}, new(uint64(0))))
-	require.Empty(t, revisionWarnings(fsm.PutFlag{}, new(uint64(7))))
+	require.Len(t, freezeRevisionWarning(fsm.Freeze{}, true), 1)
+	require.Empty(t, freezeRevisionWarning(fsm.Freeze{}, false))
+	require.Empty(t, freezeRevisionWarning(fsm.PutFlag{}, true))
 }
 
 func TestDescribeKillResult_StatesWhatUsersGet(t *testing.T) {

@@ -17,12 +17,11 @@ import (
 // Write describes one write for the checks. It does not keep the command, which may be large. It is not safe for concurrent use.
 type Write struct {
 	// The request.
-	Caller           auth.Caller
-	Options          *hoistv1.WriteOptions // may be nil
-	ExpectedRevision *uint64
-	OpensRequest     bool // the write is stored in a new change request instead of being applied
-	IsFromFiles      bool
-	IsRevert         bool // of an environment, whose notes already have its risks
+	Caller       auth.Caller
+	Options      *hoistv1.WriteOptions // may be nil
+	OpensRequest bool                  // the write is stored in a new change request instead of being applied
+	IsFromFiles  bool
+	IsRevert     bool // of an environment, whose notes already have its risks
 
 	// Set by SetCommand, which a replay usually skips.
 	Before        *fsm.State // from which the command was built
@@ -83,7 +82,7 @@ func (w *Write) SetCommand(state *fsm.State, cmd fsm.Command) {
 	} else if env, ok := w.environmentIn(state); ok && w.Target.Object == model.ObjectFlag {
 		w.urgentWarnings = impact.TeamWarning(state, env, w.Caller.Actor, w.Target.Object, w.Target.Key)
 	}
-	w.commandWarnings = revisionWarnings(cmd, w.ExpectedRevision)
+	w.commandWarnings = freezeRevisionWarning(cmd, w.Options != nil && w.Options.ExpectedRevision != nil)
 	w.commandWarnings = append(w.commandWarnings, endDateWarnings(state, cmd, w.Options.GetStartAt())...)
 	if !w.IsRevert {
 		w.commandWarnings, w.schedules = append(w.commandWarnings, undoWarnings(state.UndoRisksOf(cmd))...), scheduleNotesOf(state, cmd)

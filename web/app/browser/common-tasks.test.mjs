@@ -334,7 +334,7 @@ test("flag list: compare environments in 1 step", async (t) => {
   assert.equal(await page.locator("tr.flag").count(), 1);
   assert.ok(steps() <= 1);
   for (const key of ["banner", "search"]) {
-    await call("FlagService/Delete", { environment: "staging", key });
+    await call("FlagService/Delete", { environment: "staging", key, write: { confirmed: true } });
   }
 });
 
@@ -380,7 +380,7 @@ test("flag list: archive ten stale flags in 4 steps", async (t) => {
   await call("ChangeService/Move", { id: changes[0].id, move: "cancel" });
   await setStagingProtected(false);
   for (const { key } of old.slice(0, 2)) {
-    await call("FlagService/Delete", { environment: "staging", key });
+    await call("FlagService/Delete", { environment: "staging", key, write: { confirmed: true } });
   }
 });
 

@@ -37,6 +37,9 @@ export const mayHaveApplied = (e: unknown): boolean =>
 /** isNotFound reports whether e is the API's error for an object that does not exist. */
 export const isNotFound = (e: unknown): e is ApiError => e instanceof ApiError && e.code.endsWith("NOT_FOUND");
 
+/** isUnconfirmed reports whether e rejects a write until its author has confirmed the risk that e names. */
+export const isUnconfirmed = (e: unknown): e is ApiError => e instanceof ApiError && e.detail?.code === "unconfirmed";
+
 /** isUnauthenticated reports whether e is the API's error for a missing or invalid token. */
 export const isUnauthenticated = (e: unknown): e is ApiError => e instanceof ApiError && e.code.startsWith("AUTH");
 

@@ -222,7 +222,7 @@ export function planFor(plan: Plan, { flag, controls, variant, value }: Target):
     ...plan,
     name,
     flag,
-    controls: controls === "default" ? undefined : controls,
+    controls: variant === undefined ? undefined : controls,
     target: { ...plan.target, variant, value },
   });
 }

@@ -97,7 +97,7 @@ func TestScheduledRequests_EffectKeepsLaterStage(t *testing.T) {
 func TestEditChange_AddsUpWritesAndCreatesItems(t *testing.T) {
 	t.Parallel()
 	startDevServer(t)
-	mustRun(t, "flag", "create", "beta", "--default", "on")
+	mustRun(t, "flag", "create", "beta", "--default", "off")
 	id := openRequest(t, "flag", "enable", "beta")
 	add := func(args ...string) { mustRun(t, append(args, "--edit-change", id)...) }
 	add("flag", "set", "beta", "--split", "on=0%,off=100%")

@@ -93,7 +93,7 @@ func TestSegmentEdit_WorksInProtectedEnvironment(t *testing.T) {
 	id := strings.Fields(mustRun(t, resume...))[2]
 	useSedAsEditor(t, "s/globex/globex, initech/")
 	mustRun(t, "segment", "edit", "pilot", "--yes", "--edit-change", id)
-	mustRun(t, "change", "approve", id, "--token", approver)
+	approveAsRead(t, id, approver)
 	mustRun(t, "change", "apply", id)
 	require.Contains(t, mustRun(t, "export"), "include: [globex, initech]")
 }

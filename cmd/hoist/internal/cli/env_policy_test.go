@@ -248,21 +248,20 @@ func TestEnvPolicy_IfPolicyDetectsConcurrentSave(t *testing.T) {
 	require.Regexp(t, `(?s)ops, web \(key:web\.\*\), ads\n.*max step +30`, mustRun(t, "env", "policy"))
 }
 
-func TestIfRevision_WarnsWhereItCannotDetectConcurrentWrites(t *testing.T) {
+func TestIfRevision_FailsWhereItCannotDetectConcurrentWrites(t *testing.T) {
 	t.Parallel()
 	startDevServer(t)
 	revision := regexp.MustCompile(`revision (\d+)`).FindStringSubmatch(mustRun(t, "flag", "create", "beta"))[1]
 	mustRun(t, "metric", "put", "sales", "--event", "purchase")
-	// Each command succeeds with the same revision, because none advances it.
 	for _, line := range []string{"env policy --max-step 10", "env policy --max-step 20", "env freeze --reason x", "env unfreeze",
 		"env freeze --whole tenant --reason x", "env unfreeze --whole tenant", "env order dev production staging",
 		"metric put sales --event order", "metric delete sales"} {
 		got := runHoist(t, append(strings.Fields(line), "--if-revision", revision)...)
-		require.Zero(t, got.Code, "%s: %s", line, got.Stderr)
-		require.Contains(t, got.Stderr, "warning: the expected revision", line)
+		require.Equal(t, strings.HasPrefix(line, "env freeze"), got.Code == 0, "a freeze always runs: %s: %s", line, got.Stderr)
+		require.Contains(t, got.Stderr, "expected revision", line)
 	}
 	commandLines := []string{
-		"env policy --max-step 100", "metric put sales --event order --if-revision 0", "flag enable beta --if-revision " + revision,
+		"env policy --max-step 100", "metric put orders --event order --if-revision 0", "flag enable beta --if-revision " + revision,
 	}
 	for _, line := range commandLines {
 		got := runHoist(t, strings.Fields(line)...)

@@ -106,7 +106,7 @@ func TestWatch_PrintsEveryChange(t *testing.T) {
 	event := events()
 	require.Contains(t, event, `"action":"changed"`)
 	require.Contains(t, event, `"key":"gift-cards"`)
-	mustRun(t, "flag", "delete", "gift-cards")
+	mustRun(t, "flag", "delete", "gift-cards", "--yes")
 	require.Contains(t, events(), `"action":"removed"`)
 }
 

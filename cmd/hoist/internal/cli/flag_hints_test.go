@@ -49,6 +49,7 @@ func TestChangeApply_NamesEnvironmentOfRequestInWarning(t *testing.T) {
 	mustRun(t, "env", "policy", "staging", "--approvals", "0")
 	mustRun(t, "flag", "create", "pilot", "-e", "staging")
 	mustRun(t, "flag", "target", "pilot", "on", "acme", "-e", "staging")
+	mustRun(t, "flag", "set", "pilot", "--default", "on", "-e", "staging")
 	id := openRequest(t, "flag", "enable", "pilot", "-e", "staging")
 	got := runHoist(t, "change", "apply", id)
 	require.Zero(t, got.Code, got.Stderr)
@@ -61,7 +62,8 @@ func TestFlagWrite_WarnsOnceAboutTargetingWithoutEffect(t *testing.T) {
 	const noDifference, nobody = "make no difference", "all users still get its off variant"
 	for _, c := range []struct{ command, warning string }{
 		{"flag create pilot", ""},
-		{"flag target pilot on acme", "to serve on only to their users: hoist flag set pilot --enabled --default off"},
+		{"flag target pilot on acme", ""},
+		{"flag set pilot --default on", ""},
 		{"flag target pilot on globex", ""},
 		{"flag enable pilot --dry-run", noDifference},
 		{"flag schedule create pilot --enable --at 2190-12-24T18:00:00Z --dry-run", noDifference},

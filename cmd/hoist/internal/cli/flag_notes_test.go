@@ -15,7 +15,7 @@ func TestFlagKill_NamesSuspendedSchedules(t *testing.T) {
 	mustRun(t, "flag", "schedule", "create", "sale", "--disable", "--at", "2099-01-01T00:00:00Z")
 	const note = `schedule (s\d+) of flag sale is suspended.*hoist flag schedule resume s\d+`
 	require.Regexp(t, note, runForOutput(t, "flag", "kill", "sale"))
-	require.Regexp(t, note, runForOutput(t, "flag", "undo", "sale"))
+	require.Regexp(t, note, runForOutput(t, "flag", "undo", "sale", "--yes"))
 	require.Regexp(t, note, runForOutput(t, "flag", "kill", "sale", "other"))
 	require.Regexp(t, note, runForOutput(t, "flag", "unkill", "sale"))
 	require.NotContains(t, runForOutput(t, "flag", "unkill", "other"), "suspended")

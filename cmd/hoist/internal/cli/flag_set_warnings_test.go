@@ -24,12 +24,3 @@ func TestFlagSet_ReturnsToTheUsersOfTheLastSplit(t *testing.T) {
 	}
 	require.Equal(t, before, evaluateUsers())
 }
-
-func TestFlagSet_NamesReplacedTags(t *testing.T) {
-	t.Parallel()
-	startDevServer(t)
-	mustRunLine(t, "flag create f --tags a,b")
-	require.NotContains(t, mustRunLine(t, "flag set f --add-tag c"), "warning")
-	require.NotContains(t, mustRunLine(t, "flag set f --remove-tag c"), "warning")
-	require.Contains(t, mustRunLine(t, "flag set f --tag extra"), "replace a, b")
-}

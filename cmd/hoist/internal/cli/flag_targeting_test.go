@@ -45,7 +45,7 @@ func TestFlagTarget_PrecedesRulesAndMovesUsers(t *testing.T) {
 	mustFail(t, failure.ExitConflict, "revision", "flag", "target", "beta", "on", "acme", "--if-revision", "1")
 
 	mustRun(t, "flag", "create", "disabled")
-	mustRunWithStderr(t, "--enabled --default off", "flag", "target", "disabled", "on", "acme")
+	mustRunWithStderr(t, "hoist flag enable disabled", "flag", "target", "disabled", "on", "acme")
 }
 
 func TestFlagRule_DisablesAndEnables(t *testing.T) {
@@ -162,7 +162,7 @@ func TestFlagRule_MistakeIsErrorButWarningInFilesAndAPI(t *testing.T) {
 func TestFlagTarget_ReadsKeysAsMeant(t *testing.T) {
 	startDevServer(t)
 	mustRun(t, "flag", "create", "beta", "--default", "off", "--enabled")
-	mustFail(t, failure.ExitUsage, "without commas", "flag", "target", "beta", "on", "ann@x.com,", "bob@x.com")
+	mustFail(t, failure.ExitUsage, "separate the users with spaces", "flag", "target", "beta", "on", "ann@x.com,", "bob@x.com")
 	setStdin(t, "ann\r\nbob\r\n")
 	mustRun(t, "flag", "target", "beta", "on", "-")
 	require.Equal(t, "on", betaVariant(t, "targetingKey=bob"))
@@ -179,7 +179,7 @@ func TestFlagTarget_WorksInProtectedEnvironment(t *testing.T) {
 
 	mustRun(t, "flag", "target", "beta", "on", "other", "--change", "another request")
 	mustFail(t, failure.ExitUsage, "ambiguous", "change", "approve", id[:4], "--token", approver)
-	mustRun(t, "change", "approve", part, "--token", approver)
+	approveAsRead(t, part, approver)
 	mustRun(t, "change", "apply", part)
 	require.Equal(t, "on", betaVariant(t, "targetingKey=acme"))
 	require.Equal(t, "on", betaVariant(t, "plan=pro"))

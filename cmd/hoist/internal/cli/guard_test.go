@@ -154,7 +154,7 @@ func TestUndo_OfDeletionKeepsKill(t *testing.T) {
 	mustRun(t, "flag", "kill", "beta")
 	mustRun(t, "flag", "delete", "beta")
 	mustRunWithStderr(t, "killed", "flag", "undo", "beta")
-	mustFail(t, failure.ExitFailed, "was its creation", "flag", "undo", "beta")
+	mustFail(t, failure.ExitFailed, "was its creation", "flag", "undo", "beta", "--yes")
 	assert.Contains(t, mustRun(t, "eval", "beta"), "false")
 }
 
@@ -167,7 +167,7 @@ func TestUndo_WarnsAboutKillsAndIsNotGuarded(t *testing.T) {
 	mustRun(t, "flag", "kill", "beta")
 	mustRun(t, "env", "policy", "--guard", "1m", "--guard-template", "failing")
 	for _, options := range [][]string{{"--dry-run"}, {"--change", "undo"}, nil} {
-		mustRunWithStderr(t, "removes its dependency on killed flag beta", append([]string{"flag", "undo", "checkout"}, options...)...)
+		mustRunWithStderr(t, "removes its dependency on killed flag beta", append([]string{"flag", "undo", "checkout", "--yes"}, options...)...)
 	}
 	assert.Empty(t, mustRun(t, "guard", "list", "-o", "name"))
 }

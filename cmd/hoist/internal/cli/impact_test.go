@@ -53,7 +53,7 @@ func TestImpact_InDiffAndChangeRequest(t *testing.T) {
 		require.Contains(t, shown, typo)
 	}
 	require.Contains(t, mustRun(t, "change", "get", id, "-o", "json", "--impact"), `"changed": 1`)
-	mustRunWithStderr(t, `warning: in use: flag checkout is evaluated by "@shop"`, "flag", "archive", "checkout")
+	mustRunWithStderr(t, `warning: in use: flag checkout is evaluated by "@shop"`, "flag", "archive", "checkout", "--yes")
 
 	useToken(t, createToken(t, "vera", "viewer"))
 	require.NotContains(t, mustRunWithStderr(t, "needs the role editor", "change", "get", id).Stdout, "Impact")

@@ -56,7 +56,8 @@ func TestIncident_NeedsOnlyRolesInItsEnvironment(t *testing.T) {
 	}
 	approve := func(id string) {
 		t.Helper()
-		runAs("reviewer", "change approve "+id)
+		hash := regexp.MustCompile(`"diffHash": *"(\w+)"`).FindStringSubmatch(runAs("reviewer", "change get -o json "+id))[1]
+		runAs("reviewer", "change approve "+id+" --hash "+hash)
 		runAs("on-call", "change apply "+id)
 	}
 	requireServed := func(variant string) {
@@ -69,7 +70,7 @@ func TestIncident_NeedsOnlyRolesInItsEnvironment(t *testing.T) {
 	runAs("developer", "flag set checkout --default on")
 	runAs("developer", "flag undo checkout")
 	requireServed("off")
-	failAs("on-call", "flag undo checkout", failure.ExitDenied, "the token is for production")
+	failAs("on-call", "flag undo checkout --yes", failure.ExitDenied, "the token is for production")
 
 	hoisttest.Setenv(t, "HOIST_ENV", "production")
 	approve(openRequest("developer", "flag create checkout --default on --enabled"))
@@ -81,8 +82,8 @@ func TestIncident_NeedsOnlyRolesInItsEnvironment(t *testing.T) {
 	require.Contains(t, runAs("on-call", "flag history checkout"), "killed: errors")
 	require.Contains(t, runAs("on-call", "audit list -e production"), "only the events of flags, segments, rollouts and experiments")
 	failAs("on-call", "audit export", failure.ExitDenied, "-e production")
-	failAs("developer", "flag undo checkout", failure.ExitDenied, "operator")
-	failAs("on-call", "flag undo checkout", failure.ExitConflict, "--change")
+	failAs("developer", "flag undo checkout --yes", failure.ExitDenied, "operator")
+	failAs("on-call", "flag undo checkout --yes", failure.ExitConflict, "--change")
 	id := openRequest("on-call", "flag restore checkout --revision "+good)
 	runAs("on-call", "flag unkill checkout --edit-change "+id)
 	requireServed("off")

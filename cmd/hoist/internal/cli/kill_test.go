@@ -115,7 +115,7 @@ func TestFlagUndo_KeepsKillAfterUpdate(t *testing.T) {
 
 	mustRun(t, "flag", "unkill", "a")
 	mustRun(t, "flag", "kill", "a")
-	mustRun(t, "flag", "undo", "a")
+	mustRun(t, "flag", "undo", "a", "--yes")
 	require.Contains(t, mustRun(t, "eval", "a"), "RISKY", "the undo of a plain kill ends it")
 }
 

@@ -71,7 +71,7 @@ func TestChange_InProtectedEnvironment(t *testing.T) {
 	mustFail(t, failure.ExitDenied, "ask another approver", "change", "approve", id)
 	mustRun(t, "change", "request-changes", id, "--comment", "name an owner", "--token", bob)
 	mustRun(t, "flag", "create", "checkout", "--owner", "payments", "-e", "production", "--edit-change", id)
-	mustRun(t, "change", "approve", id, "--token", bob)
+	approveAsRead(t, id, bob)
 	require.Contains(t, mustRun(t, "change", "apply", id), "APPLIED")
 	require.Contains(t, mustRun(t, "flag", "get", "checkout", "-e", "production", "-o", "json"), "payments")
 	require.Contains(t, mustRun(t, "change", "apply", id), "was already applied")

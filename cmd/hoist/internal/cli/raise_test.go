@@ -21,21 +21,18 @@ func createFlagWithSplitInRule(t *testing.T) {
   rules: [{id: pro, if: [{attribute: plan, operator: in, values: [pro]}], then: {split: {"on": 10%, "off": 90%}}}]}]`))
 }
 
-func TestRolloutStart_NoticesASplitInARuleAndAnAbort(t *testing.T) {
+func TestRolloutStart_NoticesAnEarlierAbort(t *testing.T) {
 	t.Parallel()
 	startDevServer(t)
 	createFlagWithSplitInRule(t)
-	warning := outputOf(t, "rollout start search --no-analysis --dry-run")
-	commands := regexp.MustCompile(`rollout start .*? --controls [a-z:]+`).FindAllString(warning, -1)
-	require.Len(t, commands, 2, warning)
-	require.NotContains(t, outputOf(t, commands[1]+" --dry-run"), "stays at")
-	require.Contains(t, outputOf(t, commands[0]), "keeping the users")
+	const start = "rollout start search --no-analysis --controls rule:pro"
+	require.Contains(t, outputOf(t, start), "keeping the users")
 
 	outputOf(t, "rollout abort search --reason corrupts-totals")
 	const abort = `was aborted at .* by \w+: “corrupts-totals”`
-	require.Regexp(t, abort, outputOf(t, commands[0]+" --change Again"))
+	require.Regexp(t, abort, outputOf(t, start+" --change Again"))
 	require.Regexp(t, abort, outputOf(t, "change get "+mustRun(t, "change", "list", "--open", "-o", "name")))
-	require.Regexp(t, abort, outputOf(t, commands[0]))
+	require.Regexp(t, abort, outputOf(t, start))
 }
 
 func TestRolloutAbort_AdvisesMovingOnlyTheRemainingUsers(t *testing.T) {

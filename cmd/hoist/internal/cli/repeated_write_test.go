@@ -66,7 +66,7 @@ func TestGuard_EditorOfRequestCannotAccept(t *testing.T) {
 	mustRun(t, "env", "policy", "--protected", "--approvals", "1")
 	request := requestChange(t, "flag", "set", "beta", "--description", "draft")
 	mustRun(t, "flag", "enable", "beta", "--guard", "1d", "--edit-change", request, "--token", editor)
-	mustRun(t, "change", "approve", request, "--token", approver)
+	approveAsRead(t, request, approver)
 	id := parseGuardID(t, runHoist(t, "change", "apply", request).Stderr)
 	mustFail(t, failure.ExitDenied, "your own write", "guard", "accept", id, "--token", editor)
 	mustRun(t, "guard", "accept", id, "--token", approver)
@@ -153,7 +153,7 @@ func TestUndo_WarnsOfAnotherOperatorsKill(t *testing.T) {
 	startDevServer(t)
 	mustRun(t, "flag", "create", "beta", "--default", "on", "--enabled")
 	mustRun(t, "flag", "kill", "beta", "--token", createToken(t, "olga", "operator"))
-	mustRunWithStderr(t, "warning: this ends the kill of flag beta by user:olga", "flag", "undo", "beta")
+	mustRunWithStderr(t, "warning: this ends the kill of flag beta by user:olga", "flag", "undo", "beta", "--yes")
 }
 
 func TestUndo_RestoresConfigValueInEmergency(t *testing.T) {
@@ -169,7 +169,7 @@ func TestUndo_RestoresConfigValueInEmergency(t *testing.T) {
 	mustRun(t, undo...)
 	assert.Contains(t, mustRun(t, "eval", "timeout"), "30s")
 	assert.Contains(t, mustRun(t, "change", "list"), "emergency: flag.restore timeout")
-	assert.Contains(t, runHoist(t, undo...).Stderr, "can only reduce exposure", "the bad value needs approval")
+	assert.Contains(t, runHoist(t, append(undo, "--yes")...).Stderr, "can only reduce exposure", "the bad value needs approval")
 }
 
 func TestChange_EveryRepeatedWriteAttaches(t *testing.T) {

@@ -27,15 +27,13 @@ func TestSegmentSet_KeepsAttributeAndNamesRemovals(t *testing.T) {
 		require.Contains(t, stored, kept)
 	}
 	require.NotContains(t, stored, `"]"`)
-	require.Contains(t, runHoist(t, "segment", "set", "customers", "--keys-from", keys, "--members-only", "--by", "x").Stderr,
-		"--members-only")
 	require.NotZero(t, runHoist(t, "segment", "set", "absent", "--keys-from", keys, "--members-only").Code)
 
-	got = runHoist(t, "segment", "set", "customers", "--keys-from", keys)
+	got = runHoist(t, "segment", "set", "customers", "--keys-from", keys, "--members-only=false")
 	require.Contains(t, got.Stderr, "removed: segment customers loses 1 of its 1 exclusion; 1 of its 1 rule\n")
 	require.Contains(t, runHoist(t, "segment", "get", "customers", "-o", "json").Stdout, `"account_id"`)
 
-	got = runHoist(t, "segment", "set", "customers", "-f", hoisttest.WriteTempFile(t, "bare.yaml", `include: ["3", "1"]`))
+	got = runHoist(t, "segment", "set", "customers", "-f", writeTempFile(t, "bare.yaml", `include: ["3", "1"]`), "--members-only=false")
 	require.Contains(t, got.Stderr, `loses its owner "sales"; its attribute "account_id", so its keys are compared with targetingKey`)
 	require.NotContains(t, got.Stderr, "included key")
 	require.NotContains(t, runHoist(t, "segment", "remove", "customers", "1").Stderr, "removed:")
@@ -49,7 +47,7 @@ func TestReplacingWrites_ListRemovedParts(t *testing.T) {
 		`flags: [{`+bare+`, owner: db, schema: {maximum: 100}, rules: [{id: staff, then: small}]}]`)
 	files, definition := hoisttest.WriteTempFile(t, "bare.yaml", `flags: [{`+bare+`}]`),
 		hoisttest.WriteTempFile(t, "flag.yaml", `{`+bare+`}`)
-	const want = `flag pool loses its owner "db"; its schema, so its values are not validated; rule staff`
+	const want = "flag pool loses rule staff" // it keeps its owner and its schema
 	for _, args := range [][]string{
 		{"flag", "set", "pool", "-f", definition, "--dry-run"},
 		{"flag", "set", "pool", "-f", definition, "--change", "Simplify"},
@@ -62,4 +60,7 @@ func TestReplacingWrites_ListRemovedParts(t *testing.T) {
 		require.Contains(t, got.Stdout, "removed: flag pool loses", args)
 		require.Equal(t, args[0] != "apply", strings.Contains(got.Stderr, "warning: removed: "+want), args)
 	}
+	mustRun(t, "apply", "-f", full, "--force")
+	require.Contains(t, runHoist(t, "flag", "set", "pool", "-f", definition, "--owner", "", "--schema", "none").Stderr,
+		`loses its owner "db"; its schema`)
 }

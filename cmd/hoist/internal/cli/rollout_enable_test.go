@@ -75,7 +75,7 @@ func TestRolloutStart_EnableWithOneApproval(t *testing.T) {
 			unapproved := slices.Concat(start, []string{"--dry-run", "--change", "test", "--arg", "service=other"})
 			require.Contains(t, runHoist(t, append(unapproved, "--template", "address")...).Stderr, "no query was run")
 			require.Zero(t, requests.Load())
-			mustRun(t, unapproved...)
+			require.Equal(t, policy == "direct", runHoist(t, unapproved...).Code != 0, "a query that fails also fails the dry run")
 			require.Equal(t, policy == "direct", requests.Load() > 0, "a named source is queried unless the plan needs approval")
 			before := requests.Load()
 			mustRun(t, append(start, "--dry-run", "--change", "test", "--template", "address")...)

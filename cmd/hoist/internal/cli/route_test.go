@@ -15,10 +15,10 @@ func TestRoute_Lifecycle(t *testing.T) {
 	t.Parallel()
 	startDevServer(t)
 	mustRun(t, "flag", "create", "checkout", "--enabled")
-	create := []string{"route", "create", "shop", "--flag", "checkout", "--user", "cookie:uid", "--to"}
-	mustFail(t, failure.ExitUsage, `invalid --to "off"`, append(create, "off")...)
-	mustFail(t, failure.ExitFailed, `the flag has no variant "canary"`, append(create, "canary=v2")...)
-	requireOutput(t, "route shop saved", append(create, "off=v1, on=v2")...)
+	set := []string{"route", "set", "shop", "--flag", "checkout", "--user", "cookie:uid", "--to"}
+	mustFail(t, failure.ExitUsage, `invalid --to "off"`, append(set, "off")...)
+	mustFail(t, failure.ExitFailed, `the flag has no variant "canary"`, append(set, "canary=v2")...)
+	requireOutput(t, "route shop saved", append(set, "off=v1, on=v2")...)
 	requireOutput(t, "0 of 0 in effect", "route", "list")
 	requireOutput(t, "v2", "route", "get", "shop")
 	requireOutput(t, "v2 100%", "route", "status", "shop")
@@ -29,10 +29,10 @@ func TestRoute_Lifecycle(t *testing.T) {
 	mustFail(t, failure.ExitUsage, `"v3" is neither a variant nor a target; the route has off=v1, on=v2`,
 		"route", "set-split", "shop", "v3=100%")
 	mustFail(t, failure.ExitFailed, "100", "route", "set-split", "shop", "v2=10%")
-	mustFail(t, failure.ExitUsage, "expected HEADER=VALUE:VARIANT", append(create, "off=v1,on=v2", "--match", "X-Canary=always")...)
-	mustFail(t, failure.ExitFailed, `no target for variant "on"`, append(create, "off=v1", "--match", "X-Canary=always:on")...)
-	mustFail(t, failure.ExitFailed, "a value has", append(create, "off=v1,on=v2", "--match", "X-Canary=a b:on")...)
-	mustRun(t, append(create, "off=v1,on=v2", "--match", "cookie:beta=1:on")...)
+	mustFail(t, failure.ExitUsage, "expected HEADER=VALUE:VARIANT", append(set, "off=v1,on=v2", "--match", "X-Canary=always")...)
+	mustFail(t, failure.ExitFailed, `no target for variant "on"`, append(set, "off=v1", "--match", "X-Canary=always:on")...)
+	mustFail(t, failure.ExitFailed, "a value has", append(set, "off=v1,on=v2", "--match", "X-Canary=a b:on")...)
+	mustRun(t, append(set, "off=v1,on=v2", "--match", "cookie:beta=1:on")...)
 	requireOutput(t, "cookie:beta=1", "route", "get", "shop")
 	mustRun(t, "flag", "kill", "checkout")
 	requireOutput(t, "v1 100%", "route", "status", "shop")
@@ -89,16 +89,16 @@ func TestRouteSetSplit_StableOnlyPrintsNoHint(t *testing.T) {
 	requireOutput(t, "while the flag is killed", "route", "set-split", "shop", "v2=100%")
 }
 
-func TestRouteCreate_KeepsMatches(t *testing.T) {
+func TestRouteSet_KeepsMatches(t *testing.T) {
 	t.Parallel()
 	startDevServer(t)
 	mustRun(t, "flag", "create", "checkout", "--enabled")
-	create := []string{"route", "create", "shop", "--flag", "checkout", "--user", "cookie:uid", "--to"}
-	mustRun(t, append(create, "off=v1,on=v2", "--match", "X-Canary=always:on")...)
-	mustRun(t, append(create, "off=v1,on=v3")...)
+	set := []string{"route", "set", "shop", "--flag", "checkout", "--user", "cookie:uid", "--to"}
+	mustRun(t, append(set, "off=v1,on=v2", "--match", "X-Canary=always:on")...)
+	mustRun(t, append(set, "off=v1,on=v3")...)
 	require.Regexp(t, `v3 +X-Canary=always`, mustRun(t, "route", "get", "shop"))
-	mustFail(t, failure.ExitUsage, "only one of", append(create, "off=v1,on=v3", "--no-matches", "--match", "X-Canary=no:off")...)
-	mustRun(t, append(create, "off=v1,on=v3", "--no-matches")...)
+	mustFail(t, failure.ExitUsage, "only one of", append(set, "off=v1,on=v3", "--no-matches", "--match", "X-Canary=no:off")...)
+	mustRun(t, append(set, "off=v1,on=v3", "--no-matches")...)
 	require.NotContains(t, mustRun(t, "route", "get", "shop"), "X-Canary")
 }
 
@@ -108,8 +108,8 @@ func TestRoute_ReportsOffVariantWithoutTarget(t *testing.T) {
 	const warning = "route web has no target for v1, the off variant of flag shop, so a kill or a disable sends all traffic to pool-2"
 	mustRun(t, "flag", "create", "shop", "--type", "number", "--variant", "v1=1", "--variant", "v2=2", "--variant", "v3=3",
 		"--off", "v1", "--default", "v2", "--enabled")
-	create := []string{"route", "create", "web", "--flag", "shop", "--user", "X-User", "--to"}
-	requireOutput(t, warning, append(create, "v3=pool-3,v2=pool-2")...)
+	set := []string{"route", "set", "web", "--flag", "shop", "--user", "X-User", "--to"}
+	requireOutput(t, warning, append(set, "v3=pool-3,v2=pool-2")...)
 	requireOutput(t, warning, "doctor")
 	require.NotContains(t, mustRun(t, "route", "get", "web"), "v1")
 	mustFail(t, failure.ExitFailed, "--to v3=pool-3,v2=pool-2,v1=TARGET", "flag", "set", "shop", "--default", "v1")
@@ -117,7 +117,7 @@ func TestRoute_ReportsOffVariantWithoutTarget(t *testing.T) {
 	requireOutput(t, warning, "flag", "kill", "shop")
 	requireOutput(t, "pool-2 100%", "route", "status", "web")
 
-	mustRun(t, append(create, "v3=pool-3,v2=pool-2,v1=pool-1")...)
+	mustRun(t, append(set, "v3=pool-3,v2=pool-2,v1=pool-1")...)
 	require.NotContains(t, mustRun(t, "doctor"), "route web")
 }
 

@@ -38,7 +38,7 @@ func TestStartAt_NeedsApprovalOnlyWhileTheDirectWriteDoes(t *testing.T) {
 
 	mustRunWithStderr(t, id, "env", "policy", "-e", "dev", "--protected")
 	require.Equal(t, "off", betaVariantOn(t, "11", "acme"))
-	mustRun(t, "change", "approve", id, "--token", createToken(t, "bob", "approver"))
+	approveAsRead(t, id, createToken(t, "bob", "approver"))
 	require.Equal(t, "on", betaVariantOn(t, "11", "acme"))
 }
 

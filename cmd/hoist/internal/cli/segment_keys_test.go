@@ -89,8 +89,7 @@ func TestWrites_WarnOfKeysThatCannotMatch(t *testing.T) {
 		require.Zero(t, got.Code, got.Stderr)
 		require.Contains(t, got.Stderr, words)
 	}
-	warns("the segment will be empty", "set", "beta")
-	warns(`warning: "a,b" is one key`, "set", "beta", "--include", "a,b")
+	warns("pass --keys-from -", "set", "beta")
 	warns(`warning: excluded key 1: "user-7\r"`, "set", "beta", "--exclude", "user-7\r")
 	warns(`warning: added key 2: "\ufeffuser-8"`, "add", "beta", "user-1", "\ufeffuser-8")
 	require.Equal(t, "No user is affected.\n", runHoist(t, "segment", "remove", "beta", "\ufeffuser-8").Stderr)
@@ -125,7 +124,7 @@ func TestSegmentKeys_ReportsLikelyMistakes(t *testing.T) {
 	for _, option := range []string{"--keys-from", "--exclude-from"} {
 		require.Equal(t, failure.ExitUsage, runHoist(t, "segment", "set", "beta", option, first, option, second).Code)
 	}
-	require.Contains(t, runHoist(t, "segment", "set", "beta", "--keys-from", first).Stderr, "1 of its 1 rule")
+	require.Contains(t, runHoist(t, "segment", "set", "beta", "--keys-from", first).Stderr, "keeps its rules")
 	require.Contains(t, runHoist(t, "segment", "remove", "beta", "--keys-from", second).Stderr,
 		`1 of the keys to remove are not in the include list, such as "1"`)
 	require.NotContains(t, runHoist(t, "segment", "remove", "beta", "001").Stderr, "warning")

@@ -58,7 +58,7 @@ func TestFlagUndo_AsksAtTerminalAndNamesTheRestore(t *testing.T) {
 	require.Contains(t, served(), `"off"`)
 
 	mustRun(t, "flag", "set", "checkout", "--default", "on")
-	for _, undo := range []func(){func() { undoOnTerminal(t, "y") }, func() { mustRun(t, "flag", "undo", "checkout") }} {
+	for _, undo := range []func(){func() { undoOnTerminal(t, "y") }, func() { mustRun(t, "flag", "undo", "checkout", "-y") }} {
 		mustRun(t, "flag", "kill", "checkout")
 		undo()
 		require.Contains(t, served(), `"on"`)
@@ -73,15 +73,4 @@ func TestFlagTarget_AsksAtTerminalBeforePastEndDate(t *testing.T) {
 		require.Contains(t, replyOnTerminal(t, step[0], "flag", "target", "reports", "on", "acme", "--until", "2020-01-15"), "has passed")
 		require.Contains(t, mustRun(t, "eval", "reports", "--user", "acme"), step[1])
 	}
-}
-
-func TestRolloutStart_AsksAtTerminalIfTheSplitIsInARule(t *testing.T) {
-	t.Parallel()
-	startDevServer(t)
-	createFlagWithSplitInRule(t)
-	for _, reply := range []string{"n", "y"} {
-		require.Empty(t, mustRun(t, "rollout", "list", "-o", "name"))
-		require.Contains(t, replyOnTerminal(t, reply, "rollout", "start", "search", "--no-analysis"), "rule:pro")
-	}
-	require.NotEmpty(t, mustRun(t, "rollout", "list", "-o", "name"))
 }

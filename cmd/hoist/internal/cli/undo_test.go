@@ -97,12 +97,12 @@ func TestFlagUndo_RevertsLastChange(t *testing.T) {
 	require.Equal(t, before, mustRun(t, "flag", "get", "a", "-o", "json"))
 	mustRun(t, "flag", "undo", "a")
 	require.NotContains(t, mustRun(t, "flag", "get", "a", "-o", "json"), "split")
-	mustRun(t, "flag", "undo", "a")
+	mustRun(t, "flag", "undo", "a", "--yes")
 	require.Contains(t, mustRun(t, "flag", "get", "a", "-o", "json"), "split")
 
 	killed := func() bool { return mustRun(t, "flag", "list", "--killed", "-o", "name") != "" }
 	mustRun(t, "flag", "kill", "a", "--reason", "errors")
-	mustRun(t, "flag", "undo", "a")
+	mustRun(t, "flag", "undo", "a", "--yes")
 	require.False(t, killed())
 	mustRun(t, "flag", "undo", "a")
 	require.True(t, killed())

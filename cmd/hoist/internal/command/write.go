@@ -45,6 +45,7 @@ type Writing struct {
 	guard          guardOptions
 	GuardTimeout   time.Duration // limits the wait for a guard; 0: no limit
 	EffectShown    bool          // the command has already printed the effect
+	Unchanged      string        // if set, the result line of a write that changes nothing
 	ShownWarnings  []string      // warnings that the command has already printed
 	RemovesRules   bool          // the command removes rules only on request, so a warning about that is not printed
 	Quiet          bool          // the command prints the effect and the warnings itself
@@ -55,7 +56,9 @@ type Writing struct {
 
 	opensOwnRequest bool // the command itself opens a change request or a promotion, without --change
 
-	terminal io.Reader // the operator who confirms the removal of a flag in use; nil in a script. See Confirming
+	terminal  io.Reader // the operator whom Confirm asks; nil in a script
+	confirmed bool      // --yes
+	wasAsked  bool      // the operator has confirmed the risks that the server named
 }
 
 // Changing adds the options of a command that writes to one environment. sends is the state machine command that results from it. Only its
@@ -114,6 +117,8 @@ func (a *App) addWriteOptions(c *cobra.Command, sends fsm.Command) (*cobra.Comma
 			return failure.Usage(cmd, "--replace-change requires --edit-change ID")
 		}
 		w.Conditional = cmd.Flags().Changed("if-revision")
+		w.confirmed, _ = f.GetBool("yes") // false for a command without that option
+		w.terminal = a.Terminal(cmd)
 		a.Target.Linearizable = true // the write may be computed from what the command reads first
 		return inner(cmd, args)
 	}
@@ -157,12 +162,19 @@ func (w *Writing) RequireRevision(revision uint64) {
 	}
 }
 
+// ForbidReplacing makes the write fail if its object exists, if the command was called as "create".
+func (w *Writing) ForbidReplacing(cmd *cobra.Command) {
+	if cmd.CalledAs() == "create" {
+		w.RequireRevision(0)
+	}
+}
+
 // options returns the options of one write, with a new request ID. Retries must reuse the result, because the state machine deduplicates
 // writes by request ID. The ID is random, because the cluster rejects one that contains the time of a wrong clock.
 func (w *Writing) options() *hoistv1.WriteOptions {
 	o := &hoistv1.WriteOptions{RequestId: uuid.NewString(), Comment: w.Comment, DryRun: w.DryRun,
 		ChangeTitle: w.Change, ChangeId: w.EditChange, ReplaceChange: w.ReplaceChange,
-		StartAt: string(w.startAt), Guard: w.guard.duration, GuardTemplate: w.guard.template}
+		StartAt: string(w.startAt), Guard: w.guard.duration, GuardTemplate: w.guard.template, Confirmed: w.confirmed}
 	if w.Conditional {
 		o.ExpectedRevision = &w.IfRevision
 	}
@@ -187,21 +199,30 @@ func Send[T writeResponse](
 	if err := w.checkWaitFor(); err != nil {
 		return none, err
 	}
-	confirmed, err := confirmRemoval(ctx, a, w, call)
-	if err != nil {
-		return none, err
+	send := func(options *hoistv1.WriteOptions) (T, error) {
+		ctx, cancel := context.WithTimeout(ctx, a.Timeout)
+		defer cancel()
+		done, err := call(remote.WithRetries(ctx, remote.Retries{OnWait: a.noteRetries}), options)
+		if err != nil {
+			return done, suggestEmergencyChange(ctx, w, call, err)
+		}
+		return done, nil
 	}
-	options := w.options()
-	ctx, cancel := context.WithTimeout(ctx, a.Timeout)
-	defer cancel()
-	retrying := remote.WithRetries(ctx, remote.Retries{OnWait: a.noteRetries})
-	done, err := call(retrying, options)
+	done, err := send(w.options())
+	if failure.DetailCode(err) == phrase.CodeUnconfirmed {
+		if err := a.Confirm(ctx, w, output.Escaped(client.Info(err).GetDetail().GetMessage(), "")); err != nil {
+			return none, err
+		}
+		options := w.options()
+		options.Confirmed, w.wasAsked = true, true
+		done, err = send(options)
+	}
 	if err != nil {
-		return done, suggestEmergencyChange(ctx, w, call, err)
+		return done, err
 	}
 	w.Written = w.Written || !w.DryRun
 	if !w.Quiet {
-		a.NoteReceipt(w, done, confirmed)
+		a.NoteReceipt(w, done)
 	}
 	return done, nil
 }
@@ -214,14 +235,17 @@ func (a *App) noteRetries(err error) {
 	a.Notef("%s; retrying for up to %s …", cause, a.Timeout)
 }
 
-// NoteReceipt prints the effect and the warnings of a write. confirmed reports whether the operator has confirmed a removal.
-func (a *App) NoteReceipt(w *Writing, done writeResponse, confirmed bool) {
+// confirmedCodes are the warnings that repeat what the server has asked the operator.
+var confirmedCodes = []string{phrase.CodeInUse, phrase.CodePossiblyInUse, phrase.CodeUsageUnknown, phrase.CodeWeakenedKill}
+
+// NoteReceipt prints the effect and the warnings of a write.
+func (a *App) NoteReceipt(w *Writing, done writeResponse) {
 	if !w.EffectShown && a.Output != "json" && a.Output != "yaml" {
 		a.NoteEffect(done.GetReceipt())
 	}
 	var warnings []output.ServerWarning
 	for _, warning := range output.Warnings(done.GetReceipt(), a.optionsForResponse(done)) {
-		isIntended := confirmed && needsConfirmation(warning.Code) || w.RemovesRules && warning.Code == phrase.CodeRemoved
+		isIntended := w.wasAsked && slices.Contains(confirmedCodes, warning.Code) || w.RemovesRules && warning.Code == phrase.CodeRemoved
 		if !isIntended && !slices.Contains(w.ShownWarnings, warning.Text) {
 			warnings = append(warnings, warning)
 		}
@@ -337,6 +361,8 @@ func (a *App) printResult(ctx context.Context, n *remote.Node, w *Writing, done 
 		return nil
 	}
 	switch {
+	case !receipt.GetChanged() && w.Unchanged != "":
+		a.Print("%s\n", w.Unchanged)
 	case receipt.GetDryRun():
 		a.Print("%s (dry run, nothing changed)\n", what)
 	case receipt.GetChanged():

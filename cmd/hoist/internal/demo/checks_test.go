@@ -52,7 +52,7 @@ func TestWriteVerifier_DetectsLostWrites_Long(t *testing.T) {
 	}{
 		"the last write":      {[]string{"flag", "set", "counter-1", "--value", "2"}, 1},
 		"the last two writes": {[]string{"flag", "set", "counter-1", "--value", "1"}, 2},
-		"all writes":          {[]string{"flag", "delete", "counter-1"}, 3},
+		"all writes":          {[]string{"flag", "delete", "counter-1", "--yes"}, 3},
 	} {
 		t.Run(name, func(t *testing.T) {
 			v, c := newVerifierAfterThreeWrites(t)

@@ -27,7 +27,9 @@ type demoExperiment struct {
 	servers    []*remote.Node // one for each server, with an SDK key of production
 	logf       func(string, ...any)
 
-	summary string // summary of the results; written by run and read after it has returned
+	// The results. They are written by run, and read after it has returned.
+	summary  string
+	hasUsers bool
 }
 
 type experimentArm struct {
@@ -93,7 +95,7 @@ func (e *demoExperiment) pollResults(ctx context.Context) {
 	defer cancel()
 	got, err := e.shop.admin.Experiments.Get(ctx, &hoistv1.GetExperimentRequest{Environment: production, Key: e.flag})
 	if summary := got.GetExperiment().GetResults().GetWords(); err == nil && summary != e.summary {
-		e.summary = summary
+		e.summary, e.hasUsers = summary, got.GetExperiment().GetResults().GetVerdict() != "nobody"
 		e.logf("experiment %s: %s", e.flag, summary)
 	}
 }

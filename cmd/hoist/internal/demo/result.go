@@ -34,6 +34,8 @@ type result struct {
 	Effect   string `json:"experimentWithEffect"`    // summary of the experiment whose variants differ
 	NoEffect string `json:"experimentWithoutEffect"` // summary of the experiment whose variants do not
 
+	hasExperimentResults bool // false if the run was too short to count a user
+
 	canariesFinished bool   // the canaries were not interrupted
 	firstError       string // error of the first failed evaluation
 }
@@ -51,7 +53,7 @@ func (d *demonstration) verify(ctx context.Context) (result, error) {
 		PropagationMs:      timing.QuantilesOf(d.subscribers.times),
 		firstError:         d.traffic.first,
 		Healthy:            d.healthy.result(), Poisoned: d.poisoned.result(), canariesFinished: d.canariesFinished,
-		Effect: d.effect.summary, NoEffect: d.none.summary,
+		Effect: d.effect.summary, NoEffect: d.none.summary, hasExperimentResults: d.effect.hasUsers || d.none.hasUsers,
 	}
 	if err := processes.AwaitCurrent(ctx, d.children); err != nil {
 		return res, err
@@ -149,7 +151,9 @@ func showResult(a *command.App, r result) error {
 		if r.Poisoned.WithdrawnMs > 0 {
 			a.Print("              it was last served %.0f ms after its first failed request\n", r.Poisoned.WithdrawnMs)
 		}
-		a.Print("experiments   a real difference: %s\n              no difference: %s\n", r.Effect, r.NoEffect)
+		if r.hasExperimentResults {
+			a.Print("experiments   a real difference: %s\n              no difference: %s\n", r.Effect, r.NoEffect)
+		}
 	}
 	if problems := r.violations(); problems != "" {
 		return failure.New("check the servers' logs in the directory named above", "%s", problems)

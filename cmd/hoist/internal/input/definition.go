@@ -32,32 +32,38 @@ func ReadFile(cmd *cobra.Command, path string) ([]byte, error) {
 }
 
 // ReadDefinition decodes one object from YAML or JSON. Unknown fields are errors.
-func ReadDefinition(cmd *cobra.Command, path string, into proto.Message) error {
+// It returns the top-level fields that the file has.
+func ReadDefinition(cmd *cobra.Command, path string, into proto.Message) (named map[string]bool, err error) {
 	data, err := ReadFile(cmd, path)
 	if err != nil {
-		return err
+		return nil, err
 	}
 	document, err := manifest.Value(data)
 	if wrong := (*manifest.SyntaxError)(nil); errors.As(err, &wrong) {
 		if wrong.Line > 0 {
 			path = fmt.Sprintf("%s:%d", path, wrong.Line)
 		}
-		return failure.New("correct the file", "%s: %s", path, wrong.Message)
+		return nil, failure.New("correct the file", "%s: %s", path, wrong.Message)
 	}
 	asJSON, err := json.Marshal(document)
 	if _, isFlag := into.(*hoistv1.Flag); isFlag && err == nil {
 		asJSON, _, err = shortform.Expand(asJSON)
 	}
 	if err != nil {
-		return failure.New("correct the file", "%s: %v", path, err)
+		return nil, failure.New("correct the file", "%s: %v", path, err)
 	}
 	if err := protojson.Unmarshal(asJSON, into); err != nil {
 		if problem := decodeError(asJSON, into); problem != nil { // it includes the field and the expected value
 			err = problem
 		}
-		return failure.New("hoist export shows the format", "%s: %v", path, strings.TrimPrefix(err.Error(), "proto: "))
+		return nil, failure.New("hoist export shows the format", "%s: %v", path, strings.TrimPrefix(err.Error(), "proto: "))
 	}
-	return nil
+	fields, _ := document.(map[string]any)
+	named = map[string]bool{}
+	for field := range fields {
+		named[field] = true
+	}
+	return named, nil
 }
 
 // decodeError returns the error of the flag or segment decoder for a definition, or nil. Unlike those of protojson, these errors name the

@@ -33,8 +33,8 @@ var optionGuesses = map[string][]string{
 	"for":        {"--until DURATION"},
 	"expires":    {"--until TIME"},
 	"ttl":        {"--expires DURATION", "--until DURATION"},
-	"percentage": {"--split on=10%", "--steps 10,50,100"},
-	"percent":    {"--split on=10%", "--percentage 10", "--steps 10,50,100"},
+	"percentage": {"--split on=10%"},
+	"percent":    {"--split on=10%", "--percentage 10"},
 	"rollout":    {"--split on=10%"},
 	"variation":  {"--variant", "--then VARIANT"},
 	"variant":    {"--then VARIANT", "--value VARIANT"},
@@ -58,27 +58,32 @@ var optionGuesses = map[string][]string{
 
 // commandOptionAliases is optionAliases for single commands.
 var commandOptionAliases = map[string][][2]string{
-	"hoist audit list":    {{"actor", "user"}},
-	"hoist eval":          {{"attr", "attribute"}},
-	"hoist flag create":   {{"bucket-by", "by"}, {"enable", "enabled"}},
-	"hoist flag disable":  {{"at", "start-at"}},
-	"hoist flag enable":   {{"at", "start-at"}},
-	"hoist flag get":      {{"all-environments", "all-envs"}, {"all", "all-envs"}},
-	"hoist flag list":     {{"search", "query"}},
-	"hoist flag rule add": {{"when", "if"}, {"serve", "then"}, {"variant", "then"}, {"split", "then"}},
-	"hoist flag set":      {{"at", "start-at"}, {"bucket-by", "by"}, {"enable", "enabled"}},
-	"hoist segment set":   {{"user", "include"}},
-	"hoist token create":  {{"ttl", "expires"}, {"type", "kind"}},
+	"hoist audit list":     {{"actor", "user"}},
+	"hoist eval":           {{"attr", "attribute"}},
+	"hoist flag create":    {{"bucket-by", "by"}, {"enable", "enabled"}},
+	"hoist flag disable":   {{"at", "start-at"}},
+	"hoist flag enable":    {{"at", "start-at"}},
+	"hoist flag get":       {{"all-environments", "all-envs"}, {"all", "all-envs"}},
+	"hoist flag list":      {{"search", "query"}},
+	"hoist flag rule add":  {{"when", "if"}, {"serve", "then"}, {"variant", "then"}, {"split", "then"}},
+	"hoist flag set":       {{"at", "start-at"}, {"bucket-by", "by"}, {"enable", "enabled"}},
+	"hoist segment create": {{"user", "include"}},
+	"hoist segment set":    {{"user", "include"}},
+	"hoist token create":   {{"ttl", "expires"}, {"type", "kind"}},
 }
+
+const stepsOrSplit = "--steps 10,50,100 to release to all users in steps, or hoist flag set KEY --split on=25% to stay at a percentage"
 
 // commandOptionGuesses maps a command with an unknown option to the command that does the job.
 var commandOptionGuesses = map[string]string{
-	"hoist change list --pending": "hoist change list --status PENDING",
-	"hoist env create --from":     "hoist env create KEY, then hoist promotion create FROM KEY",
-	"hoist flag history --from":   "hoist flag diff KEY FROM TO for two revisions, or hoist env diff FROM TO --pattern KEY",
-	"hoist flag list --stale":     "hoist flag stale",
-	"hoist flag list --all-envs":  "hoist flag get KEY --all-envs, or hoist env diff FROM TO",
-	"hoist server --dev":          "hoist dev",
+	"hoist change list --pending":      "hoist change list --status PENDING",
+	"hoist env create --from":          "hoist env create KEY, then hoist promotion create FROM KEY",
+	"hoist flag history --from":        "hoist flag diff KEY FROM TO for two revisions, or hoist env diff FROM TO --pattern KEY",
+	"hoist flag list --stale":          "hoist flag stale",
+	"hoist flag list --all-envs":       "hoist flag get KEY --all-envs, or hoist env diff FROM TO",
+	"hoist rollout start --percent":    stepsOrSplit,
+	"hoist rollout start --percentage": stepsOrSplit,
+	"hoist server --dev":               "hoist dev",
 }
 
 // addAliases lets the subcommands of parent accept commandAliases, optionAliases and --json.

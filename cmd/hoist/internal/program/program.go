@@ -7,7 +7,9 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"regexp"
 	"slices"
+	"strings"
 
 	"github.com/spf13/cobra"
 
@@ -82,6 +84,7 @@ func Run(ctx context.Context, args []string, vars input.Variables, stdout, stder
 	if f.Try == failure.PermissionHint {
 		f.Try = cmp.Or(environmentHint(ctx, a, command), permissionHint(command, code, a.Target.UsesWorkload()))
 	}
+	f.Message, f.Try = maskTokens(f.Message, args), maskTokens(f.Try, args)
 	if f.Message != "" {
 		fmt.Fprintln(stderr, output.WrapMessage(stderr, "hoist: "+output.Escaped(f.Message, "\n\t")))
 	}
@@ -89,6 +92,19 @@ func Run(ctx context.Context, args []string, vars input.Variables, stdout, stder
 		fmt.Fprintln(stderr, output.WrapMessage(stderr, "  try: "+output.Escaped(f.Try, "\n\t")))
 	}
 	return f.Code
+}
+
+// tokenPattern matches the secret of a token.
+var tokenPattern = regexp.MustCompile(`hst_[\w-]{16,}`)
+
+// maskTokens hides the tokens of the command line in the text of an error, which can quote a misplaced argument.
+func maskTokens(text string, args []string) string {
+	return tokenPattern.ReplaceAllStringFunc(text, func(token string) string {
+		if slices.ContainsFunc(args, func(arg string) bool { return strings.Contains(arg, token) }) {
+			return "hst_…"
+		}
+		return token
+	})
 }
 
 // permissionHint returns the remedies for a denial that apply to the command and the caller.

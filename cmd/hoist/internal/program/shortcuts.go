@@ -81,10 +81,11 @@ var definitionShortcuts = []optionShortcut{
 }
 
 var optionShortcuts = map[string][]optionShortcut{
-	"hoist flag create":   definitionShortcuts,
-	"hoist flag set":      definitionShortcuts,
-	"hoist flag rule add": {{"segment", "if", func(keys string) []string { return []string{"segment " + keys} }}},
-	"hoist segment set":   {{"users", "include", input.SplitList}},
+	"hoist flag create":    definitionShortcuts,
+	"hoist flag set":       definitionShortcuts,
+	"hoist flag rule add":  {{"segment", "if", func(keys string) []string { return []string{"segment " + keys} }}},
+	"hoist segment create": {{"users", "include", input.SplitList}},
+	"hoist segment set":    {{"users", "include", input.SplitList}},
 }
 
 func expandPercentage(value string) []string {

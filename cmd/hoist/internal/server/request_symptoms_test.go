@@ -93,12 +93,12 @@ func TestRequestHealth_WaitsForFailuresOutsideTheComparison(t *testing.T) {
 			hasNewForm = !isSubmission && v.isOn()
 			return isSubmission
 		})
-		c.mustRun("rollout start checkout --steps 50 --hold 45s")
+		c.mustRun("rollout start checkout --steps 50,100 --hold 45s")
 		c.serveHTTP(sdk, 2*time.Minute, handle)
 		require.Contains(c.t, c.status(), "requests of shop failed outside the comparison")
 		require.Equal(c.t, 1, c.countEvents(model.RolloutActionWarn))
 
-		c.followAdvice("rollout start checkout --variant on --steps 50 --hold 45s --allow other -e dev --supersede")
+		c.followAdvice("rollout start checkout --variant on --steps 50,100 --hold 45s --allow other -e dev --supersede")
 		c.serveHTTP(sdk, 2*time.Minute, handle)
 		c.requireEnded(model.PhaseCompleted)
 	})
@@ -115,7 +115,7 @@ func TestRequestHealth_IgnoresAnIdleFunctionAndAnUnrelatedApplication(t *testing
 		})
 		require.NoError(c.t, function.Flush(c.t.Context()))
 		freeze()
-		c.mustRun("rollout start checkout --steps 50 --hold 2m")
+		c.mustRun("rollout start checkout --steps 50,100 --hold 2m")
 		c.serveHTTP(unrelated, 30*time.Second, func(visit) int { return http.StatusInternalServerError })
 		c.serve(shop, 2*time.Minute, healthyRequests, healthyRequests)
 		c.requireEnded(model.PhaseCompleted)

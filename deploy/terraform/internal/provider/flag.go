@@ -12,9 +12,11 @@ import (
 	"github.com/hoistflags/hoist/fsm/definitions/splits"
 	"github.com/hoistflags/hoist/fsm/model"
 	"github.com/hoistflags/hoist/fsm/replay/enddate"
+	"github.com/hoistflags/hoist/internal/format/phrase"
 	"github.com/hoistflags/hoist/internal/format/shortform"
 	"github.com/hoistflags/hoist/internal/format/valueschema"
 	hoistv1 "github.com/hoistflags/hoist/transport/api/hoist/v1"
+	"github.com/hoistflags/hoist/transport/client"
 	"github.com/hoistflags/hoist/transport/wire"
 )
 
@@ -23,7 +25,12 @@ var flagFields = append(fieldsOf[evaluator.Flag](map[string]trait{
 	"type": required | replaces,
 	"kind": replaces,
 }),
-	tenantField, environmentField)
+	tenantField, environmentField, field{
+		name:        forceField.name,
+		typ:         boolValue,
+		traits:      local,
+		description: "Allows deleting or archiving the flag although applications may still evaluate it.",
+	})
 
 var flagType = &objectType{
 	name:        "flag",
@@ -196,13 +203,15 @@ func putFlag(ctx context.Context, a *api, w *write) error {
 	} else if flag, err = withFormerDates(ctx, a.flags.History, w, flag, nil); err != nil {
 		return err
 	}
+	options := w.options()
+	options.Confirmed = w.planned.isTrue(forceField.name)
 	done, err := a.flags.Put(ctx, &hoistv1.PutFlagRequest{
 		Environment: w.planned.text("environment"),
 		Flag:        wire.EncodeFlag(flag),
-		Write:       w.options(),
+		Write:       options,
 	})
 	if err != nil {
-		return err
+		return explainInUse(flag.Key, err)
 	}
 	w.record(done.GetReceipt())
 	if w.changeTitle == "" { // otherwise the state is that of the unchanged flag
@@ -233,7 +242,19 @@ func removeFlag(ctx context.Context, a *api, w *write) error {
 	if w.current.flag.killed { // a replacement would start without the kill
 		return killedError(key, "delete the flag together with its kill")
 	}
-	done, err := a.flags.Delete(ctx, &hoistv1.DeleteFlagRequest{Environment: w.prior.text("environment"), Key: key, Write: w.options()})
+	options := w.options()
+	options.Confirmed = w.prior.isTrue(forceField.name)
+	done, err := a.flags.Delete(ctx, &hoistv1.DeleteFlagRequest{Environment: w.prior.text("environment"), Key: key, Write: options})
 	w.record(done.GetReceipt())
-	return err
+	return explainInUse(key, err)
+}
+
+// explainInUse names force_destroy in the rejection of a removal that needs a confirmation. It returns other errors unchanged.
+func explainInUse(key string, err error) error {
+	detail := client.Info(err).GetDetail()
+	if detail.GetCode() != phrase.CodeUnconfirmed {
+		return err
+	}
+	return &rejection{"Flag " + key + " may be in use",
+		detail.GetMessage() + ". Remove the flag from the code first, or apply force_destroy = true before you remove it."}
 }

@@ -112,6 +112,18 @@ func TestFlag_KeepsKill(t *testing.T) {
 	require.Regexp(t, `"off":"red".*"killed":true`, w.flagJSON("color"))
 }
 
+func TestFlag_InUseNeedsForceDestroy(t *testing.T) {
+	w := newWorkspace(t)
+	w.writeConfig(rolloutFlagsConfig)
+	w.apply()
+	token := w.runCLI("token", "create", "--kind", "server", "--name", "shop", "-e", "dev")
+	w.runCLI("eval", "color", "--user", "ann", "--token", token)
+	require.Contains(t, w.requireApplyFails("-replace=hoist_flag.color").errors[""], "force_destroy = true")
+	w.replaceInConfig(`off         = "red"`, "off = \"red\"\nforce_destroy = true")
+	w.apply()
+	w.apply("-replace=hoist_flag.color")
+}
+
 func TestFlag_KeepsLiveAndCompletedRollouts(t *testing.T) {
 	w := newWorkspace(t)
 	w.writeConfig(rolloutFlagsConfig)

@@ -186,6 +186,9 @@ type WriteOptions struct {
 	Guard string `protobuf:"bytes,30,opt,name=guard,proto3" json:"guard,omitempty"`
 	// The template whose global metrics the guard measures. Empty selects the policy's guard template, or else the default template.
 	GuardTemplate string `protobuf:"bytes,31,opt,name=guard_template,json=guardTemplate,proto3" json:"guard_template,omitempty"`
+	// Confirms a write that is otherwise rejected with the problem code "unconfirmed": it deletes or archives a flag that may be in use, or
+	// restores a version that serves what a kill has turned off.
+	Confirmed     bool `protobuf:"varint,32,opt,name=confirmed,proto3" json:"confirmed,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -302,6 +305,13 @@ func (x *WriteOptions) GetGuardTemplate() string {
 		return x.GuardTemplate
 	}
 	return ""
+}
+
+func (x *WriteOptions) GetConfirmed() bool {
+	if x != nil {
+		return x.Confirmed
+	}
+	return false
 }
 
 // Position identifies the state from which a response was read.
@@ -1421,7 +1431,7 @@ const file_hoist_v1_common_proto_rawDesc = "" +
 	"\vReadOptions\x12!\n" +
 	"\fmin_revision\x18\x01 \x01(\x04R\vminRevision\x12\x14\n" +
 	"\x05epoch\x18\x02 \x01(\tR\x05epoch\x127\n" +
-	"\vconsistency\x18\x03 \x01(\x0e2\x15.hoist.v1.ConsistencyR\vconsistency\"\xb1\x03\n" +
+	"\vconsistency\x18\x03 \x01(\x0e2\x15.hoist.v1.ConsistencyR\vconsistency\"\xcf\x03\n" +
 	"\fWriteOptions\x12\x1d\n" +
 	"\n" +
 	"request_id\x18\x01 \x01(\tR\trequestId\x120\n" +
@@ -1436,7 +1446,8 @@ const file_hoist_v1_common_proto_rawDesc = "" +
 	"namedPaths\x12'\n" +
 	"\x0fscheduled_title\x18\x12 \x01(\tR\x0escheduledTitle\x12\x14\n" +
 	"\x05guard\x18\x1e \x01(\tR\x05guard\x12%\n" +
-	"\x0eguard_template\x18\x1f \x01(\tR\rguardTemplateB\x14\n" +
+	"\x0eguard_template\x18\x1f \x01(\tR\rguardTemplate\x12\x1c\n" +
+	"\tconfirmed\x18  \x01(\bR\tconfirmedB\x14\n" +
 	"\x12_expected_revision\"S\n" +
 	"\bPosition\x12\x14\n" +
 	"\x05epoch\x18\x01 \x01(\tR\x05epoch\x12\x1a\n" +

@@ -1,5 +1,6 @@
 // The dialog that archives, unarchives or deletes flags in one or several environments.
 import { type Signal, signal } from "@preact/signals";
+import { isUnconfirmed } from "../api";
 import type { ReceiptJson, WriteOptionsJson } from "../api/hoist/v1/common_pb";
 import { keepDraft } from "../draft";
 import { combineEffects } from "../effect-text";
@@ -141,21 +142,36 @@ export function removeFlags(removal: Removal, current: string, keys: string[], d
       .filter((o) => !o.unavailable && selected.value.includes(o.env) && !succeeded(outcomes.value.get(o.env)))
       .map((o) => o.env);
   const checks = new Map<string, Promise<Check>>();
+  /** The environments for which the dialog has shown a risk, which the next click therefore confirms. */
+  const warned = new Set<string>();
+  const startCheck = async (env: string) => {
+    const result = await checkRemoval(removal, env, affectedKeys(removal, env, keys));
+    if (result.warnings.length > 0) {
+      warned.add(env);
+    }
+    return result;
+  };
   const check = (env: string) => {
-    const started = checks.get(env) ?? checkRemoval(removal, env, affectedKeys(removal, env, keys));
+    const started = checks.get(env) ?? startCheck(env);
     checks.set(env, started);
     return started;
   };
   const removeIn = async (env: string) => {
+    const confirmed = warned.has(env);
     for (const key of affectedKeys(removal, env, keys).filter((k) => !proposals.get(env)?.keys.includes(k))) {
       const open = proposals.get(env);
       const { state, receipt } = await send(
         removal,
         env,
         key,
-        { comment: comment.value.trim() },
+        { comment: comment.value.trim(), confirmed },
         open ? { replaces: open.receipt.changeId ?? "" } : `${words.action} ${subject}`,
-      );
+      ).catch((e: unknown) => {
+        if (isUnconfirmed(e)) {
+          warned.add(env);
+        }
+        throw e;
+      });
       if (receipt && (open || receipt.changeId)) {
         proposals.set(env, { receipt: open?.receipt ?? receipt, keys: [...(open?.keys ?? []), key] });
       } else if (removal === "delete") {

@@ -5,10 +5,11 @@ import type { ProblemJson } from "../api/hoist/v1/common_pb";
 import type { FlagJson, FlagReceiptJson, VersionJson } from "../api/hoist/v1/flag_pb";
 import { decodeRecord } from "../diff";
 import { formatInstant } from "../local-time";
+import { Fact } from "../parts/basics";
 import { onDemand, openDialog, toast } from "../parts/dialog";
 import { Diff } from "../parts/diff";
 import { type Later, startOf, WhenField } from "../parts/when-field";
-import { warningsOf } from "../problems";
+import { describeWarning, warningsOf } from "../problems";
 import { actionLabel, riskOf } from "../risk";
 import { cacheFlag, flags, rolloutsOf } from "../store";
 import { loadEvents, loadVersions, type ObjectRef } from "../versions";
@@ -18,6 +19,9 @@ import type { AuditRowJson } from "../api/hoist/v1/audit_pb";
 import { ActionButton } from "../parts/act";
 import { useLoaded } from "../loaded";
 import { missingRole } from "../permissions";
+
+/** The server rejects a restore with one of these warnings, unless its author has confirmed it. */
+const confirmedCodes = ["weakened-kill", "in-use", "possibly-in-use", "usage-unknown"];
 
 /** confirmRestore shows the diff from the current version to an earlier one. The write fails if current is no longer the newest version. */
 export function confirmRestore(
@@ -50,6 +54,7 @@ export function confirmRestore(
     return written;
   };
   const restored = kind === "segment" ? undefined : decodeRecord<FlagJson>(earlier.record);
+  const toConfirm = () => warnings.value.filter((w) => confirmedCodes.includes(w.code ?? ""));
   const risk = () => {
     const state = flags.value.get(env)?.get(key);
     const from = state && state.status !== "archived" ? state : { status: "off" }; // no user gets a deleted or archived flag
@@ -63,6 +68,15 @@ export function confirmRestore(
     field: { label: "Reason" },
     more: () => (
       <>
+        {toConfirm().length > 0 && (
+          <ul class="facts" aria-label="Risks">
+            {toConfirm().map((w) => (
+              <Fact key={w.message} icon="warn">
+                {describeWarning(w)}
+              </Fact>
+            ))}
+          </ul>
+        )}
         <Diff kind={kind} before={before} after={after} />
         <WhenField id="restore-at" later={later.value} change={(time) => (later.value = time)} />
       </>
@@ -71,10 +85,10 @@ export function confirmRestore(
       return actionLabel(later.value === undefined ? verb : "Schedule", risk(), proposes.value);
     },
     get risky() {
-      return Boolean(risk());
+      return Boolean(risk()) || toConfirm().length > 0;
     },
     act: async (comment) => {
-      const request = { ...version, write: { expectedRevision: before ? current.revision : "0", comment } };
+      const request = { ...version, write: { expectedRevision: before ? current.revision : "0", comment, confirmed: toConfirm().length > 0 } };
       const title = verb === "Undo" ? `Undo the last edit of ${key}` : `${key}: restore an earlier version`;
       const startAt = startOf(later.value);
       const response: FlagReceiptJson & Written = await writeAt(startAt, procedure, request, title);

@@ -57,7 +57,7 @@ export const describeCounting = ({ countingApplications: names = [] }: RolloutOv
 /** startWarningsOf returns the warnings about where the release stands, without their commands, and then those about the plan. */
 export const startWarningsOf = ({ receipt, warnings = [] }: StartRolloutResponseJson = {}): string[] => [
   ...warningsOf(receipt)
-    .filter((w) => ["aborted-before", "split-in-rule", "reassigned", "blocked"].includes(w.code ?? ""))
+    .filter((w) => ["aborted-before", "reassigned", "blocked"].includes(w.code ?? ""))
     .map(describeFailure),
   ...warnings,
 ];

@@ -46,11 +46,12 @@ function describeTime({ at, result: { cause = "", causeFlag, condition } = {}, p
 /** A longer sentence lists the flag's rules, which the cards beside the timeline show better. */
 const maxSentenceLength = 200;
 
-function TimelineEntry({ editor, entry }: { editor: FlagEditor; entry: Entry }) {
+function TimelineEntry({ editor, entry, isComplete }: { editor: FlagEditor; entry: Entry; isComplete: boolean }) {
   const { result, plan } = entry;
   const { serves = "", cause = "", causeFlag } = result ?? {};
   const blocker = plan?.schedules?.find((s) => s.blocker)?.blocker;
   const namesCause = result && !plan && cause !== "kill" && (causeFlag || !cause.startsWith("schedule/"));
+  const hasNoEffect = isComplete && !result && plan?.at && plan.schedules?.length && !plan.obstacle && !blocker;
   return (
     <li>
       <p class="small muted">
@@ -74,6 +75,7 @@ function TimelineEntry({ editor, entry }: { editor: FlagEditor; entry: Entry }) 
           </p>
           <ErrorMessage text={blocker && `The next run will be skipped: ${blocker}`} />
           {plan.notice && <p class="small">{capitalized(plan.notice)}.</p>}
+          {hasNoEffect ? <p class="small">No effect: it does not change what any user gets.</p> : null}
           <PlannedActions editor={editor} change={plan} />
         </>
       )}
@@ -93,7 +95,10 @@ export function Timeline({ editor, timeline }: { editor: FlagEditor; timeline: L
   if (entries.every((entry) => flag.kind !== "config" && isInCards(entry))) {
     return null;
   }
-  const items = entries.map((entry, i) => <TimelineEntry key={entry.plan?.causes[0] ?? i} editor={editor} entry={entry} />);
+  const isComplete = Boolean(timeline.data) && !partial && !state.killed;
+  const items = entries.map((entry, i) => (
+    <TimelineEntry key={entry.plan?.causes[0] ?? i} editor={editor} entry={entry} isComplete={isComplete} />
+  ));
   return (
     <section class="panel stack" aria-labelledby="flag-timeline">
       <h2 id="flag-timeline">Timeline</h2>

@@ -61,6 +61,10 @@ func contextSetCommand(a *command.App) *cobra.Command {
 			return err
 		}
 		name := cmp.Or(strings.Join(args, ""), file.Current, "default")
+		if _, exists := file.Contexts[name]; exists && cmd.CalledAs() == "create" {
+			return &failure.Error{Code: failure.ExitConflict, Message: output.Sprintf("context %s already exists", name),
+				Try: "set instead of create, or another name"}
+		}
 		fields["addr"] = cmp.Or(fields["addr"], file.Contexts[name].Addr, a.Variables.Get("HOIST_ADDR"), remote.DefaultAddr)
 		for _, addr := range remote.Addresses(fields["addr"]) {
 			if _, err := remote.BaseURL(addr); err != nil {

@@ -13,6 +13,7 @@ import (
 	"github.com/hoistflags/hoist/cmd/hoist/internal/failure"
 	"github.com/hoistflags/hoist/cmd/hoist/internal/output"
 	"github.com/hoistflags/hoist/cmd/hoist/internal/remote"
+	hoistv1 "github.com/hoistflags/hoist/transport/api/hoist/v1"
 )
 
 // This file binds an approval to what the approver has read.
@@ -24,7 +25,7 @@ type approvalOptions struct {
 }
 
 func (o *approvalOptions) addFlags(c *cobra.Command) {
-	c.Flags().StringVar(&o.hash, "hash", "", `approve only the diff and the effect for which "get" has printed this hash`)
+	c.Flags().StringVar(&o.hash, "hash", "", `approve only the diff and the effect for which "get" has printed this hash; a script needs it for an edited request`)
 	c.Flags().BoolVarP(&o.yes, "yes", "y", false, "at a terminal, do not ask before approving")
 }
 
@@ -53,6 +54,7 @@ func (o *approvalOptions) approve(
 		showImpact(a, impact)
 	}
 	mayAsk := w.EffectShown && !o.yes && o.hash == "" && !w.DryRun && slices.Contains(r.message.GetAllowed(), "approve")
+	m.hash = o.hash
 	if terminal := a.Terminal(cmd); terminal != nil && mayAsk {
 		showStartTime(a, r.message)
 		showBlockers(a, r.blockers)
@@ -61,8 +63,12 @@ func (o *approvalOptions) approve(
 		if err := a.AskToContinue(ctx, terminal, get); err != nil {
 			return err
 		}
+		m.hash = r.diffHash
 	}
-	m.hash = cmp.Or(o.hash, r.diffHash)
+	// Without a hash, the server rejects the approval of an edited request.
+	if !slices.ContainsFunc(r.message.GetEvents(), func(e *hoistv1.ChangeEvent) bool { return e.GetMove() == "edit" }) {
+		m.hash = cmp.Or(m.hash, r.diffHash)
+	}
 	return kind.execute(ctx, a, n, w, m)
 }
 

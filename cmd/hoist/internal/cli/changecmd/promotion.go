@@ -103,7 +103,7 @@ target's segments as they are, and only creates missing ones.`,
 			return transitionPromotion(cmd.Context(), a, n, w,
 				&hoistv1.MovePromotionRequest{Id: id, Move: "execute", Comment: w.Comment}, "executed")
 		}
-		a.NoteReceipt(w, response, false)
+		a.NoteReceipt(w, response)
 		if err := a.Report(cmd.Context(), n, w, response, "promotion "+id+" created: "+response.GetPromotion().GetStatus()); err != nil {
 			return err
 		}

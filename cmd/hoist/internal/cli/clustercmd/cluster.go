@@ -269,7 +269,7 @@ Finalizing cannot be undone, so the command asks for confirmation at a terminal.
 		Example: "  hoist cluster finalize --dry-run\n  hoist cluster finalize",
 		Args:    command.Takes(),
 	}
-	c.Flags().BoolVar(&yes, "yes", false, "skip the confirmation prompt")
+	c.Flags().BoolVar(&yes, "yes", false, "do not ask for confirmation; a script needs it")
 	c.Flags().BoolVar(&dryRun, "dry-run", false, "show which cluster version would be activated, and change nothing")
 	return clusterCommand(a, c, func(ctx context.Context, n *remote.Node, _ []string) error {
 		s, err := n.Cluster.Status(ctx, &hoistv1.ClusterStatusRequest{})
@@ -287,7 +287,9 @@ Finalizing cannot be undone, so the command asks for confirmation at a terminal.
 			return nil
 		}
 		// This server may not know yet that the leader can activate a version, so the question does not depend on its status.
-		if terminal := a.Terminal(c); terminal != nil && !yes {
+		if terminal := a.Terminal(c); terminal == nil && !yes {
+			return failure.Usage(c, "finalizing cannot be undone, and there is no terminal at which to confirm it; add --yes or --dry-run")
+		} else if !yes {
 			a.Notef("finalizing cannot be undone")
 			if err := a.AskToContinue(ctx, terminal, "hoist cluster finalize --yes"); err != nil {
 				return err

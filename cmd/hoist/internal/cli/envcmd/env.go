@@ -81,6 +81,7 @@ func envCreateCommand(a *command.App) *cobra.Command {
 		Example: `  hoist env create qa --name "Quality assurance"`,
 		Args:    command.Takes("KEY"),
 		RunE: a.Connected(func(ctx context.Context, n *remote.Node, args []string) error {
+			w.Unchanged = "environment " + args[0] + " exists already"
 			return command.Write(ctx, a, n, w, "environment "+args[0]+" created",
 				func(ctx context.Context, o *hoistv1.WriteOptions) (*hoistv1.CreateEnvironmentResponse, error) {
 					return n.Envs.Create(ctx, &hoistv1.CreateEnvironmentRequest{Key: args[0], Name: name, Write: o})

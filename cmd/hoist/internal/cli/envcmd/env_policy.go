@@ -79,7 +79,7 @@ A list such as --approvers replaces the stored list. To detect a concurrent save
 		}
 		if ifPolicy != "" {
 			r.Expected = &hoistv1.EnvironmentPolicy{}
-			if err := input.ReadDefinition(cmd, ifPolicy, r.Expected); err != nil {
+			if _, err := input.ReadDefinition(cmd, ifPolicy, r.Expected); err != nil {
 				return err
 			}
 		}

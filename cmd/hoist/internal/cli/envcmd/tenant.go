@@ -53,6 +53,7 @@ func tenantCreateCommand(a *command.App) *cobra.Command {
   hoist token create --tenant acme --kind admin --role admin --owner ann`,
 		Args: command.Takes("KEY"),
 		RunE: a.Connected(func(ctx context.Context, n *remote.Node, args []string) error {
+			w.Unchanged = "tenant " + args[0] + " exists already"
 			return command.Write(ctx, a, n, w, "tenant "+args[0]+" created",
 				func(ctx context.Context, o *hoistv1.WriteOptions) (*hoistv1.CreateTenantResponse, error) {
 					return n.Tenants.Create(ctx, &hoistv1.CreateTenantRequest{Key: args[0], Name: name, Write: o})

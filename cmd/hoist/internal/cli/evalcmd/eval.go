@@ -145,7 +145,7 @@ func (e *evalOptions) checkCombination(cmd *cobra.Command, args []string) error 
 func (e *evalOptions) buildContext(a *command.App, cmd *cobra.Command) (*structpb.Struct, error) {
 	evalContext := &structpb.Struct{Fields: map[string]*structpb.Value{}}
 	if e.file != "" {
-		if err := input.ReadDefinition(cmd, e.file, evalContext); err != nil {
+		if _, err := input.ReadDefinition(cmd, e.file, evalContext); err != nil {
 			return nil, err
 		}
 	}

@@ -3,7 +3,9 @@ package experimentcmd
 import (
 	"cmp"
 	"context"
+	"slices"
 	"strconv"
+	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -33,9 +35,10 @@ func metricPutCommand(a *command.App) *cobra.Command {
 	c := &cobra.Command{
 		Use:     "put KEY",
 		Aliases: []string{"create", "set"},
-		Short:   "Create a metric, or replace its definition",
+		Short:   "Create or change a metric",
 		Args:    command.Takes("KEY"),
-		Long: `Create a metric, or replace its definition. Experiments that have started keep the definition that they started with. The kinds are:
+		Long: `Create or change a metric. Options that are not given keep their stored values, unless the kind or the source changes.
+Experiments that have started keep the definition that they started with. The kinds are:
 
   rate      whether the user had the event
   quantile  whether the user had the event with a value above --threshold, such as a slow response
@@ -68,40 +71,71 @@ A rate can also come from two Prometheus counters. They count requests instead o
 	f.StringVar(&counters.Source, "source", "", "name of a Prometheus server in the servers' metrics_file, instead of --prometheus")
 	f.StringVar(&counters.Events, "events", "", "with --prometheus: the counter of requests with the event, as sum by (variant) (...)")
 	f.StringVar(&counters.Total, "total", "", "with --prometheus: the counter of all requests, in the same form")
-	runPut := a.Connected(func(ctx context.Context, n *remote.Node, args []string) error {
-		m.Key = args[0]
+	c.RunE = a.Connected(func(ctx context.Context, n *remote.Node, args []string) error {
+		m.Key, m.Window = args[0], window.String()
+		w.ForbidReplacing(c)
+		usesCounters := f.Changed("prometheus") || f.Changed("source")
+		if usesCounters {
+			m.Prometheus = counters
+			if !f.Changed("window") {
+				m.Window = ""
+			}
+		}
+		stored, err := n.Experiments.ListMetrics(ctx, &hoistv1.ListMetricsRequest{Environment: n.Environment})
+		if err != nil {
+			return err
+		}
+		at := slices.IndexFunc(stored.GetMetrics(), func(old *hoistv1.Metric) bool { return old.GetKey() == m.GetKey() })
+		if at >= 0 {
+			if kept := keepUnnamedOptions(c, m, stored.GetMetrics()[at]); len(kept) > 0 && c.CalledAs() != "create" {
+				a.Notef("note: metric %s keeps its %s", m.GetKey(), strings.Join(kept, ", "))
+			}
+		}
+		switch {
+		case f.Changed("cap") && m.GetCap() == 0 && at < 0: // the API reads 0 as no cap
+			return failure.Usage(c, "invalid --cap 0: expected a positive number; omit the option for no cap")
+		case isZeroDuration(m.GetGrace()): // the API reads 0s as the default
+			return failure.Usage(c, "invalid grace period %s: expected at least 1s; the default is 105s", m.GetGrace())
+		case m.GetKind() == "ratio":
+			return failure.Usage(c,
+				"a ratio metric is --kind mean (sum of the values) or --kind count (number of events) with --denominator EVENT")
+		case f.Changed("events") != usesCounters || f.Changed("total") != usesCounters:
+			return failure.Usage(c, "--prometheus (or --source), --events and --total must be used together; "+
+				"for an event that your application reports, use --event")
+		case m.GetPrometheus() == nil && m.GetEvent() == "" && !f.Changed("event"):
+			return failure.Usage(c, "--event is missing")
+		}
 		return command.Write(ctx, a, n, w, "metric "+args[0]+" saved",
 			func(ctx context.Context, o *hoistv1.WriteOptions) (*hoistv1.MetricReceipt, error) {
 				return n.Experiments.PutMetric(ctx, &hoistv1.PutMetricRequest{Environment: n.Environment, Metric: m, Write: o})
 			})
 	})
-	c.RunE = func(cmd *cobra.Command, args []string) error {
-		m.Window = window.String()
-		switch usesCounters := f.Changed("prometheus") || f.Changed("source"); {
-		case f.Changed("cap") && m.GetCap() == 0: // the API reads 0 as no cap
-			return failure.Usage(cmd, "invalid --cap 0: expected a positive number; omit the option for no cap")
-		case isZeroDuration(m.GetGrace()): // the API reads 0s as the default
-			return failure.Usage(cmd, "invalid grace period %s: expected at least 1s; omit --grace for the default of 105s", m.GetGrace())
-		case m.GetKind() == "ratio":
-			return failure.Usage(cmd,
-				"a ratio metric is --kind mean (sum of the values) or --kind count (number of events) with --denominator EVENT")
-		case f.Changed("events") != usesCounters || f.Changed("total") != usesCounters:
-			return failure.Usage(
-				cmd,
-				"--prometheus (or --source), --events and --total must be used together; for an event that your application reports, use --event",
-			)
-		case usesCounters:
-			m.Prometheus = counters
-			if !f.Changed("window") {
-				m.Window = ""
-			}
-		case !f.Changed("event"):
-			return failure.Usage(cmd, "--event is missing")
-		}
-		return runPut(cmd, args)
-	}
 	c, w = a.Changing(c, fsm.PutMetric{})
 	return c
+}
+
+// keepUnnamedOptions gives m the stored value of each option that was not given, and returns those that differ from their defaults. It
+// leaves out the options that do not apply to a new kind or source. The options have the names of the fields.
+func keepUnnamedOptions(cmd *cobra.Command, m, stored *hoistv1.Metric) (kept []string) {
+	options := []string{"name", "good"}
+	isSet := cmd.Flags().Changed
+	if hadCounters := stored.GetPrometheus() != nil; !hadCounters && m.GetPrometheus() == nil || hadCounters && !isSet("event") {
+		m.Prometheus = cmp.Or(m.GetPrometheus(), stored.GetPrometheus())
+		options = append(options, "event", "window", "grace", "from")
+		if !isSet("kind") || m.GetKind() == stored.GetKind() {
+			options = append(options, "kind", "threshold", "margin", "cap", "denominator")
+		}
+	}
+	from, to := stored.ProtoReflect(), m.ProtoReflect()
+	for _, option := range options {
+		field := from.Descriptor().Fields().ByJSONName(option)
+		if isSet(option) || from.Get(field).Equal(to.Get(field)) {
+			continue
+		}
+		to.Set(field, from.Get(field))
+		kept = append(kept, "--"+option)
+	}
+	return kept
 }
 
 func metricListCommand(a *command.App) *cobra.Command {

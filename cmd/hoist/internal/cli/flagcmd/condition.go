@@ -98,6 +98,15 @@ func parseCondition(text string) (clause evaluator.Clause, note string, err erro
 	if err != nil {
 		return clause, "", err
 	}
+	if clause.Attribute == evaluator.OpSegment {
+		if clause.Negate {
+			rest = "not segment " + rest
+		} else {
+			rest = "segment " + rest
+		}
+		return clause, "", fmt.Errorf("for the members of a segment, write --if %s; an attribute with that name is /segment",
+			output.ShellWord(rest))
+	}
 	setClauseValues(&clause, values)
 	if err := checkClause(clause); err != nil {
 		return clause, "", err
@@ -164,9 +173,6 @@ func describeAmbiguity(clause evaluator.Clause, values []conditionValue, typed s
 		negation = "not "
 	}
 	switch operator := clause.Operator; {
-	case clause.Attribute == evaluator.OpSegment:
-		return "this tests an attribute that is named segment; for the members of a segment, replace the rule, with --if " +
-			output.ShellWord(negation+"segment "+typed)
 	case operator == evaluator.OpIn && thousandsPattern.MatchString(typed) && len(values[0].text) < 3:
 		return fmt.Sprintf("%s is read as %d values; for one number, write %s", typed, len(values), strings.ReplaceAll(typed, ",", ""))
 	case operator == evaluator.OpIn && hasSymbol && len(values) > 1 && !values[0].isQuoted:

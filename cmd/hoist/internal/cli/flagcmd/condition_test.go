@@ -25,11 +25,10 @@ func TestParseCondition_BuildsClause(t *testing.T) {
 		`plan is not free`:             `{"attribute":"plan","operator":"in","values":["free"],"negate":true}`,
 		`email ends with @acme.com`:    `{"attribute":"email","operator":"ends-with","values":["@acme.com"]}`,
 		`in segment beta`:              `{"operator":"segment","values":["beta"]}`,
-		`segment in retail`:            `{"attribute":"segment","operator":"in","values":["retail"]}`,
 		`plan=pro`:                     `{"attribute":"plan","operator":"in","values":["pro"]}`,
 		`plan != pro`:                  `{"attribute":"plan","operator":"in","values":["pro"],"negate":true}`,
 		`plan NOT IN pro`:              `{"attribute":"plan","operator":"in","values":["pro"],"negate":true}`,
-		`segment == retail`:            `{"attribute":"segment","operator":"in","values":["retail"]}`,
+		`/segment == retail`:           `{"attribute":"/segment","operator":"in","values":["retail"]}`,
 		`url contains a=b`:             `{"attribute":"url","operator":"contains","values":["a=b"]}`,
 		`price >= 3.10`:                `{"attribute":"price","operator":"gte","values":[3.1]}`,
 		`t after 2030-01-01`:           `{"attribute":"t","operator":"after","values":["2030-01-01T00:00:00Z"],"coerce":true}`,
@@ -161,7 +160,7 @@ func TestParseCondition_RejectsProbableMistakes(t *testing.T) {
 func TestParseCondition_NotesPlausibleMistakes(t *testing.T) {
 	for _, text := range []string{
 		`plan in pro team`, `city = New York`, `status = not started`, `country in de at`, `id in 1 2 3`, `plan in pro/team`,
-		`plan in pro country in DE`, `age in 18-25`, `age in 18..25`, `age in >18`, `age in 65+`, `app = 3.x`, `segment in staff`,
+		`plan in pro country in DE`, `age in 18-25`, `age in 18..25`, `age in >18`, `age in 65+`, `app = 3.x`,
 		`email matches @a.example,@b.example`, `plan matches pro or team`,
 		`total = 1,500`, `signup = 2024-01-01`, `email matches /acme/`, `app_version >= 3.2`, `country in DE，AT`,
 		`ios >= 17.10`, `total = 9,99`, `company = Smith, Inc.`, `plan = None`, `plan = $PLAN`, `plan = ${PLAN}`, `user in 10%`,

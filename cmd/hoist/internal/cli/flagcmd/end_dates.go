@@ -22,10 +22,11 @@ import (
 func addUntilOption(c *cobra.Command) {
 	c.Flags().String("until", "",
 		"end: a `duration` from now such as 14d, a time, or the last day such as 2030-12-01 (a script needs --timezone); none removes it")
+	command.Confirming(c, "an --until in the past removes the users")
 }
 
 // readUntilOption returns the value of --until as the API expects it, or "" without that option. A time that has passed removes the keys,
-// so an operator at a terminal must confirm it.
+// so the caller must confirm it.
 func readUntilOption(a *command.App, cmd *cobra.Command, w *command.Writing) (string, error) {
 	if !cmd.Flags().Changed("until") {
 		return "", nil
@@ -45,9 +46,9 @@ func readUntilOption(a *command.App, cmd *cobra.Command, w *command.Writing) (st
 			output.LocalTime(at),
 		)
 	}
-	if terminal := a.Terminal(cmd); terminal != nil && !w.DryRun && !at.After(time.Now()) {
-		a.Notef("warning: %s has passed, so this command removes the users instead of adding them", output.LocalTime(at))
-		if err := a.AskToContinue(cmd.Context(), terminal, "an --until in the future"); err != nil {
+	if !at.After(time.Now()) {
+		risk := output.LocalTime(at) + " has passed, so this command removes the users instead of adding them"
+		if err := a.Confirm(cmd.Context(), w, risk); err != nil {
 			return "", err
 		}
 	}

@@ -77,6 +77,10 @@ SERVES sums up who gets each flag now. "hoist flag get" shows the exact rules.`,
 			if err != nil {
 				return err
 			}
+			if len(args) == 1 && len(list.GetFlags()) == 0 && args[0] != n.Environment && isEnvironment(cmd.Context(), n, args[0]) {
+				return &failure.Error{Code: failure.ExitUsage, Try: "hoist flag list -e " + args[0] + a.Target.Options,
+					Message: output.Sprintf("no flag in %s matches %q, which is an environment", n.Environment, args[0])}
+			}
 			if len(args) > 0 || request.GetQuery()+request.GetOwner()+request.GetKind() != "" || len(request.GetTags()) > 0 || killed {
 				return a.ShowList(flagListView(a, list), "No flags in %s match the filters.", n.Environment)
 			}
@@ -92,6 +96,12 @@ SERVES sums up who gets each flag now. "hoist flag get" shows the exact rules.`,
 	f.BoolVar(&request.IncludeArchived, "archived", false, "include archived flags")
 	f.BoolVarP(&watch, "watch", "w", false, "keep running, and print a line (or JSON object) for every change of the environment")
 	return a.Printing(a.Scoped(c), output.ListFormats...)
+}
+
+// isEnvironment reports whether the caller can see an environment with this key.
+func isEnvironment(ctx context.Context, n *remote.Node, key string) bool {
+	all, _ := n.Envs.List(ctx, &hoistv1.ListEnvironmentsRequest{}) // the suggestion is optional
+	return slices.ContainsFunc(all.GetEnvironments(), func(e *hoistv1.Environment) bool { return e.GetKey() == key })
 }
 
 // addFilter parses one FILTER argument into the request.

@@ -41,7 +41,7 @@ func (d *definitionOptions) addFlags(c *cobra.Command) {
 	f.StringVar(&d.name, "name", "", "display name")
 	f.StringVar(&d.description, "description", "", "description of the flag")
 	f.StringVar(&d.owner, "owner", "", "team that owns the flag")
-	f.StringArrayVar(&d.tags, "tag", nil, "tag; repeat for more. They replace the flag's tags")
+	f.StringArrayVar(&d.tags, "tag", nil, "tag; repeat it for all tags of the flag")
 	f.StringArrayVar(&d.variants, "variant", nil,
 		"variant as KEY=VALUE; repeat for more. Object values are JSON; KEY alone serves the caller's default")
 	f.StringVar(&d.off, "off", "", "variant served while the flag is disabled or killed")
@@ -70,10 +70,7 @@ func (d *definitionOptions) apply(cmd *cobra.Command, flag *hoistv1.Flag) error 
 			*text.to = text.from
 		}
 	}
-	if isSet("tag") {
-		flag.Tags = d.tags
-	}
-	if err := d.editTags(flag); err != nil {
+	if err := d.editTags(cmd, flag); err != nil {
 		return err
 	}
 	d.addPrerequisites(flag)
@@ -107,14 +104,31 @@ func (d *definitionOptions) apply(cmd *cobra.Command, flag *hoistv1.Flag) error 
 	return d.applyServe(cmd, flag)
 }
 
-// editTags applies --add-tag and --remove-tag.
-func (d *definitionOptions) editTags(flag *hoistv1.Flag) error {
+// checkTagsAreKept rejects a --tag that would remove a tag which --remove-tag does not name.
+func (d *definitionOptions) checkTagsAreKept(cmd *cobra.Command, flag *hoistv1.Flag) error {
+	named := slices.Concat(d.tags, d.addedTags, d.removedTags)
+	lost := slices.DeleteFunc(slices.Clone(flag.GetTags()), func(tag string) bool { return slices.Contains(named, tag) })
+	if !cmd.Flags().Changed("tag") || len(lost) == 0 {
+		return nil
+	}
+	return &failure.Error{
+		Code:    failure.ExitConflict,
+		Message: output.Sprintf("--tag would remove %s from flag %s; nothing was written", output.Enumerate(lost, maxListed), flag.GetKey()),
+		Try:     "--add-tag to keep the other tags, and --remove-tag for each that should go",
+	}
+}
+
+// editTags applies --tag, --add-tag and --remove-tag.
+func (d *definitionOptions) editTags(cmd *cobra.Command, flag *hoistv1.Flag) error {
 	for _, tag := range d.removedTags {
 		i := slices.Index(flag.Tags, tag)
 		if i < 0 {
 			return failure.New("hoist flag get "+flag.GetKey(), "--remove-tag: flag %s has no tag %q", flag.GetKey(), tag)
 		}
 		flag.Tags = slices.Delete(flag.Tags, i, i+1)
+	}
+	if cmd.Flags().Changed("tag") {
+		flag.Tags = d.tags
 	}
 	for _, tag := range d.addedTags {
 		if !slices.Contains(flag.Tags, tag) {

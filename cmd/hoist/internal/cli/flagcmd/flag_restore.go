@@ -20,6 +20,8 @@ import (
 	hoistv1 "github.com/hoistflags/hoist/transport/api/hoist/v1"
 )
 
+const weakeningKill = "serving what a kill has turned off"
+
 // flagRestoreCommand prints the diff and then writes it. The write fails if the flag was edited after it was read.
 func flagRestoreCommand(a *command.App) *cobra.Command {
 	var revision uint64
@@ -39,7 +41,7 @@ func flagRestoreCommand(a *command.App) *cobra.Command {
 		}),
 	}
 	c.Flags().Uint64Var(&revision, "revision", 0, "revision of the version to restore, as listed by history")
-	c, w = a.Changing(c, fsm.Restore{})
+	c, w = a.Changing(command.Confirming(c, weakeningKill), fsm.Restore{})
 	restore := c.RunE
 	c.RunE = func(cmd *cobra.Command, args []string) error {
 		if cmd.Flags().Changed("revision") {
@@ -63,8 +65,9 @@ func flagUndoCommand(a *command.App) *cobra.Command {
 only shows it. A second undo reverts the first.
 
 If the last change was automatic, such as a guard's revert or a trigger's kill, the command stops unless --if-revision
-names the revision of that change. At a terminal, it asks before it ends any kill or reverts an undo, and names the
-"hoist flag restore" that reverts the last edit instead. A restore keeps the kill.`,
+names the revision of that change. It asks before it ends any kill or reverts an undo, and names the "hoist flag restore"
+that reverts the last edit instead. A restore keeps the kill. It also asks if the earlier version serves what a kill has
+turned off. A script answers with --yes.`,
 		Example: "  hoist flag undo new-checkout --dry-run\n  hoist flag undo new-checkout --comment \"wrong environment\"",
 		Args:    command.Takes("KEY"),
 	}
@@ -75,12 +78,12 @@ names the revision of that change. At a terminal, it asks before it ends any kil
 		}
 		if w.Conditional && w.IfRevision == last.GetRevision() {
 			w.Conditional = false // a kill or a deletion does not give the flag that revision
-		} else if err := checkUndoIsIntended(ctx, a, n, w, a.Terminal(c), args[0], last); err != nil {
+		} else if err := checkUndoIsIntended(ctx, a, n, w, args[0], last); err != nil {
 			return err
 		}
 		return undoChange(ctx, a, n, w, args[0], last)
 	})
-	c, w = a.Changing(c, fsm.Restore{})
+	c, w = a.Changing(command.Confirming(c, "ending a kill, reverting an undo, or "+weakeningKill), fsm.Restore{})
 	return c
 }
 

@@ -58,7 +58,7 @@ func TestUndo_RecognizesExpiryOfVersion7(t *testing.T) {
 			targetsVersion(1, "flag.put", `"acme"`),
 		}}
 		last := &hoistv1.AuditRow{Revision: revision, Verb: "schedule.move"}
-		return checkUndoIsIntended(t.Context(), &command.App{}, n, &command.Writing{}, nil, "f", last)
+		return checkUndoIsIntended(t.Context(), &command.App{}, n, &command.Writing{}, "f", last)
 	}
 	var rejection *failure.Error
 	require.ErrorAs(t, check(3, `"globex"`), &rejection)

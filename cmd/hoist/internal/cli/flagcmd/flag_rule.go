@@ -57,6 +57,10 @@ func editTargeting(
 	if err != nil {
 		return err
 	}
+	if startsPilot(cmd.Context(), n, w, before, flag) {
+		flag.Default = &evaluator.Serve{Variant: flag.Off}
+		result += "; its default is now " + flag.Off
+	}
 	// A request that names nothing could count as the whole flag, and set back what an earlier scheduled request changes.
 	if changed := merge.ChangedFlagPaths(before, flag); len(changed) > 0 {
 		w.Named = append(w.Named, slices.Min(changed))
@@ -67,6 +71,25 @@ func editTargeting(
 	write := putFlag(wire.EncodeFlag(flag), result)
 	write.needsEnabling = !flag.Enabled
 	return writeFlag(cmd.Context(), a, n, w, key, write)
+}
+
+// startsPilot reports whether an edit gives an unreleased flag its first rule or target, so that the default must become the off variant.
+// Enabling the flag then reaches only the pilot. asPilot in web/app/src/flag-edits.ts has the same rule.
+func startsPilot(ctx context.Context, n *remote.Node, w *command.Writing, before, after *evaluator.Flag) bool {
+	if before.Enabled || len(before.Rules) > 0 || len(after.Rules) == 0 || before.Off == "" {
+		return false
+	}
+	if after.Rules[0].Then.Variant == before.Off { // an exclusion
+		return false
+	}
+	if before.Default == nil || before.Default.Split != nil || before.Default.Variant == before.Off {
+		return false
+	}
+	current := readFlag(ctx, n, before.Key)
+	if w.StartOption() != "" && len(current.GetTimeline().GetUpcoming()) > 0 { // the flag may be released when the edit runs
+		return false
+	}
+	return current.GetState().GetStatus() != statusOn // a schedule has enabled it
 }
 
 // loadFlag is readFlagForEdit for commands that work on the evaluator's types.
@@ -107,6 +130,7 @@ func ruleAddCommand(a *command.App) *cobra.Command {
 		Short: "Add a targeting rule to a flag",
 		Long: `Add a rule that serves a variant or a split to the users who meet all of its conditions. The first rule that matches decides, and the
 new rule comes last unless you specify --position. The write fails if the flag was edited concurrently.
+The first rule of a disabled flag also makes the off variant its default, so that enabling the flag reaches only the rule's users.
 
 A condition is ATTRIBUTE [not] OPERATOR VALUE,... or [not] segment KEY,... It is met if any of its values matches. Put a value that
 contains a comma in double quotes. The symbols =, !=, <, <=, > and >= are operators too. A date such as 2030-01-01 means midnight in UTC.

@@ -33,7 +33,7 @@ func flagTargetCommand(a *command.App) *cobra.Command {
 		Use:   "target FLAG VARIANT USER...",
 		Short: "Serve a variant to individual users, such as one customer",
 		Long: `Serve a variant to the users with these targeting keys; a protected environment such as production needs --change TITLE.
-If the flag is disabled, first run "hoist flag set FLAG --enabled --default off", so that other users still get off.
+The first target of a disabled flag also makes the off variant its default, so that enabling the flag reaches only the targets.
 
 Each variant has one list of targets. A new list precedes all rules, and a
 rule that you later put before a list overrides it. A user who is a target of another variant is moved, and a removal fails if the user would
@@ -179,14 +179,13 @@ func readTargets(cmd *cobra.Command, a *command.App, args []string, remove bool)
 		switch {
 		case strings.TrimSpace(user) == "":
 			return nil, failure.Usage(cmd, "a USER is empty; specify a targeting key")
-		case !remove && strings.Trim(user, ",") != user:
-			return nil, failure.Usage(cmd, "invalid USER %.80q: separate users with spaces, without commas", user)
 		case !remove && strings.ContainsAny(user, "\r\n"):
 			return nil, failure.Usage(cmd,
 				"invalid USER %.80q: it contains a line break; pass - to read one key per line from standard input", user)
-		case strings.Contains(user, ","):
-			a.Notef("warning: %.80q is one user, not a list; separate users with spaces", user)
 		}
+	}
+	if users, err = literalKeys(users, "separate the users with spaces"); err != nil {
+		return nil, err
 	}
 	return file.read(cmd, a, users, file.path)
 }

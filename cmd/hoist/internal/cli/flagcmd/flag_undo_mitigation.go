@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"context"
 	"fmt"
-	"io"
 	"slices"
 
 	"github.com/hoistflags/hoist/cmd/hoist/internal/command"
@@ -16,15 +15,12 @@ import (
 	hoistv1 "github.com/hoistflags/hoist/transport/api/hoist/v1"
 )
 
-const (
-	verbGuardRevert = "guard.revert"
-	endsKillWarning = "warning: this ends the kill of flag %s by %s at %s"
-)
+const verbGuardRevert = "guard.revert"
 
 // checkUndoIsIntended keeps an undo from reverting a mitigation that came just before it. It rejects the undo of an automatic mitigation.
-// At the terminal, which may be nil, it asks before it ends a kill or reverts a restore.
+// The caller must confirm an undo that ends a kill or reverts a restore.
 func checkUndoIsIntended(
-	ctx context.Context, a *command.App, n *remote.Node, w *command.Writing, terminal io.Reader, key string, last *hoistv1.AuditRow,
+	ctx context.Context, a *command.App, n *remote.Node, w *command.Writing, key string, last *hoistv1.AuditRow,
 ) error {
 	actor, by, at := last.GetActor(), output.Attribution(last), output.Time(last.GetAt())
 	options := " -e " + n.Environment + a.Target.Options
@@ -38,6 +34,7 @@ func checkUndoIsIntended(
 		}
 		isExpiry = scheduledExpiries(versions)[last.GetRevision()] != nil
 	}
+	var risk, instead string
 	switch {
 	case isExpiry:
 		return failure.New(revertEditCommand(ctx, n, key, options)+", to revert the last edit; or hoist flag target, to add a key again",
@@ -53,24 +50,24 @@ func checkUndoIsIntended(
 		return failure.New(fmt.Sprintf("%s, to revert an edit; or %s, to end the kill", revertEditCommand(ctx, n, key, options), anyway),
 			"flag %s was killed automatically by %s at %s (revision %d), and an undo would end that kill; nothing was written",
 			key, by, at, last.GetRevision())
-	case isKill && terminal == nil:
-		return warnOfOtherOperatorsKill(ctx, a, n, key, last)
 	case isKill:
 		if err := checkKillBeganAt(ctx, n, key, last.GetRevision()); err != nil {
 			return err
 		}
-		a.Notef(endsKillWarning, key, by, at)
-		a.Notef("to revert the last edit instead, and keep the kill: %s", revertEditCommand(ctx, n, key, options))
-	case terminal != nil && last.GetVerb() == (fsm.Restore{}).Verb():
-		a.Notef("warning: this brings back the definition of flag %s that %s reverted at %s", key, by, at)
-		a.Notef("to go further back instead: %s", revertEditCommand(ctx, n, key, options))
+		risk = output.Sprintf("this ends the kill of flag %s by %s at %s", key, by, at)
+		instead = "to revert the last edit instead, and keep the kill"
+	case last.GetVerb() == (fsm.Restore{}).Verb():
+		risk = output.Sprintf("this brings back the definition of flag %s that %s reverted at %s", key, by, at)
+		instead = "to go further back instead"
 	default:
 		return nil
 	}
-	if w.DryRun || w.GoesIntoRequest() {
+	a.Notef("%s: %s", instead, revertEditCommand(ctx, n, key, options))
+	if w.Change != "" || w.EditChange != "" { // its approver confirms it
+		a.Notef("warning: %s", risk)
 		return nil
 	}
-	return a.AskToContinue(ctx, terminal, anyway+", to skip the question")
+	return a.Confirm(ctx, w, risk)
 }
 
 // followsFromEndDate reports whether a verb is that of an expiry, or of the migration of end dates.
@@ -82,18 +79,6 @@ func followsFromEndDate(verb string) bool {
 func fetchRecentVersions(ctx context.Context, n *remote.Node, key string) ([]*hoistv1.Version, error) {
 	history, err := n.Flags.History(ctx, &hoistv1.HistoryRequest{Environment: n.Environment, Key: key, Limit: 20})
 	return history.GetVersions(), err
-}
-
-// warnOfOtherOperatorsKill warns a script that its undo ends a kill that the caller did not make.
-func warnOfOtherOperatorsKill(ctx context.Context, a *command.App, n *remote.Node, key string, kill *hoistv1.AuditRow) error {
-	if kill.GetActor().GetKind() == model.ActorAnonymous {
-		return nil
-	}
-	self, err := n.Tokens.Self(ctx, &hoistv1.SelfRequest{})
-	if err == nil && self.GetActor().GetId() != kill.GetActor().GetId() {
-		a.Notef(endsKillWarning, key, output.Attribution(kill), output.Time(kill.GetAt()))
-	}
-	return err
 }
 
 // revertEditCommand returns the command that reverts the last edit of a flag that is still in effect. If the history is unavailable or

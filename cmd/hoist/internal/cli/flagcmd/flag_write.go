@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strings"
 
+	"connectrpc.com/connect"
 	"github.com/spf13/cobra"
 
 	"github.com/hoistflags/hoist/cmd/hoist/internal/command"
@@ -27,7 +28,7 @@ import (
 type flagWrite struct {
 	pastTense     string // past participle for the message, such as "killed"
 	hidesFlag     bool   // the write is meant to hide the flag, so the no-effect hint is suppressed
-	removesFlag   bool   // clients lose the flag, so an operator at a terminal confirms it if the flag is in use
+	removesFlag   bool   // clients lose the flag, so the caller confirms it if the flag is in use
 	singleVariant bool   // one variant for all users is intended, so no hint suggests another
 	togglesKill   bool   // the write kills or unkills the flag, so its stopped schedules are listed
 	needsEnabling bool   // the write edits the rules of a definition that is disabled
@@ -42,7 +43,7 @@ func flagWriteCommand(a *command.App, c *cobra.Command, write *flagWrite) *cobra
 		return writeFlag(ctx, a, n, w, args[0], *write)
 	})
 	if c, w = a.Changing(c, fsm.PutFlag{}); write.removesFlag {
-		return a.Confirming(c, w, nil)
+		return command.Confirming(c, "removing a flag that may be in use")
 	}
 	return c
 }
@@ -137,7 +138,7 @@ A remote config is a flag with one value: --kind config --type string --value 18
 		if err != nil {
 			return err
 		}
-		w.RequireRevision(0) // create must not replace an existing flag
+		w.ForbidReplacing(cmd)
 		err = writeFlag(cmd.Context(), a, n, w, flag.GetKey(), putFlag(flag, "created"))
 		return explainExistingKey(cmd.Context(), a, n, flag.GetKey(), d.explainInvalidDefault(flag, err))
 	}
@@ -175,7 +176,7 @@ func (d *definitionOptions) newFlag(cmd *cobra.Command, args []string) (*hoistv1
 	flag := &hoistv1.Flag{Type: d.valueType}
 	if d.file != "" {
 		flag = &hoistv1.Flag{}
-		if err := input.ReadDefinition(cmd, d.file, flag); err != nil {
+		if _, err := input.ReadDefinition(cmd, d.file, flag); err != nil {
 			return nil, err
 		}
 	}
@@ -199,6 +200,10 @@ func (d *definitionOptions) newFlag(cmd *cobra.Command, args []string) (*hoistv1
 		flag.Variants = []*hoistv1.Variant{{Key: "on", Value: on}, {Key: "off", Value: off}}
 		flag.Off = "off"
 		flag.Default = &hoistv1.Serve{Variant: "on"}
+	}
+	if d.file == "" && flag.GetKind() != "config" && len(flag.GetVariants())+len(d.variants) == 0 {
+		return nil, &failure.Error{Code: failure.ExitUsage, Message: output.Sprintf("a %s flag needs variants", flag.GetType()),
+			Try: "--variant KEY=VALUE for each, or --value " + output.ShellWord(cmp.Or(d.serve, "VALUE")) + " for one value for all users"}
 	}
 	return flag, d.apply(cmd, flag)
 }
@@ -235,8 +240,8 @@ func flagSetCommand(a *command.App) *cobra.Command {
 		Short: "Change fields of a flag, or replace its definition with -f",
 		Long: `Change only the fields given as options. A disabled flag also needs --enabled, and a protected environment --change TITLE.
 
-The write fails if the flag was edited concurrently. With -f the file replaces the whole
-definition, and only --if-revision guards against concurrent edits.`,
+The write fails if the flag was edited concurrently. With -f the file replaces the definition, except for an
+owner or a schema that it omits, and only --if-revision guards against concurrent edits.`,
 		Example: `  hoist flag set search-v2 --split on=25% --enabled --comment "quarter"
   hoist flag set search-v2 --split on=25% --by company
   hoist flag set search-v2 --default off --enabled
@@ -244,7 +249,15 @@ definition, and only --if-revision guards against concurrent edits.`,
   hoist flag set query.timeout --value 60s
   hoist flag set quota --field export.maxRows=9000
   hoist flag get theme -o json | jq .state.flag | hoist flag set theme -f -`,
-		Args: command.Takes("KEY"),
+		Args: func(cmd *cobra.Command, args []string) error {
+			if len(args) != 2 {
+				return command.Takes("KEY")(cmd, args)
+			}
+			variant := cmp.Or(map[string]string{"true": "on", "false": "off"}[args[1]], args[1])
+			return &failure.Error{Code: failure.ExitUsage, Message: output.Sprintf("unexpected argument %q", args[1]),
+				Try: output.Sprintf("--default %s for a flag, or --value %s for a config",
+					output.ShellWord(variant), output.ShellWord(args[1]))}
+		},
 	}
 	d.addFlags(c)
 	fields.addFlags(c)
@@ -255,11 +268,11 @@ definition, and only --if-revision guards against concurrent edits.`,
 		if err != nil {
 			return err
 		}
-		flag, err := loadFlagForEdit(cmd, n, d, w, args[0])
+		flag, err := loadFlagForEdit(cmd, a, n, d, w, args[0])
 		if err != nil {
 			return err
 		}
-		if err := d.apply(cmd, flag); err != nil {
+		if err := cmp.Or(d.checkTagsAreKept(cmd, flag), d.apply(cmd, flag)); err != nil {
 			return err
 		}
 		w.Named = namedFields(cmd)
@@ -270,7 +283,7 @@ definition, and only --if-revision guards against concurrent edits.`,
 		write.hidesFlag = cmd.Flags().Changed("enabled") && !flag.GetEnabled()
 		return d.explainInvalidDefault(flag, writeFlag(cmd.Context(), a, n, w, args[0], write))
 	}
-	c, w = a.Changing(c, fsm.PutFlag{})
+	c, w = a.Changing(command.Confirming(c, "a file archives a flag that may be in use"), fsm.PutFlag{})
 	return c
 }
 
@@ -289,22 +302,36 @@ func namedFields(cmd *cobra.Command) (fields []string) {
 	return slices.Compact(fields)
 }
 
-// loadFlagForEdit returns the definition to edit: the file, or the result of readFlagForEdit.
-func loadFlagForEdit(cmd *cobra.Command, n *remote.Node, d *definitionOptions, w *command.Writing, key string) (*hoistv1.Flag, error) {
-	if d.file != "" {
-		flag := &hoistv1.Flag{}
-		if err := input.ReadDefinition(cmd, d.file, flag); err != nil {
-			return nil, err
-		}
-		if flag.GetKey() == "" {
-			flag.Key = key
-		}
-		if flag.GetKey() != key {
-			return nil, failure.Usage(cmd, "the file defines %q, not %q", flag.GetKey(), key)
-		}
-		return flag, nil
+// loadFlagForEdit returns the definition to edit: the result of readFlagForEdit, or the file with the stored owner and schema if it omits
+// them.
+func loadFlagForEdit(
+	cmd *cobra.Command, a *command.App, n *remote.Node, d *definitionOptions, w *command.Writing, key string,
+) (*hoistv1.Flag, error) {
+	if d.file == "" {
+		return readFlagForEdit(cmd.Context(), n, w, key)
 	}
-	return readFlagForEdit(cmd.Context(), n, w, key)
+	flag := &hoistv1.Flag{}
+	named, err := input.ReadDefinition(cmd, d.file, flag)
+	if err != nil {
+		return nil, err
+	}
+	if flag.Key = cmp.Or(flag.GetKey(), key); flag.GetKey() != key {
+		return nil, failure.Usage(cmd, "the file defines %q, not %q", flag.GetKey(), key)
+	}
+	unconditional := *w
+	stored, err := readFlagForEdit(cmd.Context(), n, &unconditional, key)
+	if err != nil && connect.CodeOf(err) != connect.CodeNotFound {
+		return nil, err
+	}
+	if stored.GetOwner() != "" && !named["owner"] && !cmd.Flags().Changed("owner") {
+		flag.Owner = stored.GetOwner()
+		a.Notef(`note: flag %s keeps its owner, which the file omits; to remove it, add --owner ""`, key)
+	}
+	if stored.GetSchema() != nil && !named["schema"] && !cmd.Flags().Changed("schema") {
+		flag.Schema = stored.GetSchema()
+		a.Notef("note: flag %s keeps its schema, which the file omits; to remove it, add --schema none", key)
+	}
+	return flag, nil
 }
 
 // readFlagForEdit returns the stored flag, and makes the write conditional on its revision, so that a concurrent edit is not lost.

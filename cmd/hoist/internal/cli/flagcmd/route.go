@@ -25,29 +25,33 @@ import (
 func Route(a *command.App) *cobra.Command {
 	return command.Noun("route", "Manage routes: traffic splits that proxies apply according to a flag",
 		"  hoist route status shop", []string{"routes"},
-		routeCreateCommand(a), routeListCommand(a), routeGetCommand(a), routeSetSplitCommand(a),
+		routePutCommand(a, "create", "Create a route"),
+		routePutCommand(a, "set", "Change the targets of a route, or create it"),
+		routeListCommand(a), routeGetCommand(a), routeSetSplitCommand(a),
 		routeStatusCommand(a), routeDeleteCommand(a))
 }
 
-func routeCreateCommand(a *command.App) *cobra.Command {
+// routePutCommand returns "hoist route create" or "hoist route set".
+func routePutCommand(a *command.App, verb, short string) *cobra.Command {
 	r := &hoistv1.Route{}
 	var to string
 	var matches []string
 	var noMatches bool
 	var w *command.Writing
 	c := &cobra.Command{
-		Use:     "create KEY",
-		Aliases: []string{"set"},
-		Short:   "Create a route, or change its targets",
-		Long: `Create a route, through which proxies send the users of each variant of a flag to a separate target. The weights come from the flag, so
+		Use:   verb + " KEY",
+		Short: short,
+		Long: short + `.
+
+Through a route, proxies send the users of each variant of a flag to a separate target. The weights come from the flag, so
 rollouts, experiments and the kill switch all shift the traffic.
 
 Each variant that the flag's default serves needs a target. Also list the off variant, whose target gets all traffic after a kill.
 
 --match assigns a variant to requests with a given header or cookie, regardless of the weights. The first match wins. Matches are ignored while
 the flag is killed or disabled. An existing route keeps its matches unless --match or --no-matches is given.`,
-		Example: `  hoist route create shop --flag checkout --user cookie:uid --to stable=shop-v1,canary=shop-v2
-  hoist route create shop --flag checkout --user X-User --to off=shop-v1,on=shop-v2 --match X-Canary=always:on --match cookie:beta=no:off`,
+		Example: `  hoist route ` + verb + ` shop --flag checkout --user cookie:uid --to stable=shop-v1,canary=shop-v2
+  hoist route ` + verb + ` shop --flag checkout --user X-User --to off=v1,on=v2 --match X-Canary=always:on --match cookie:beta=no:off`,
 		Args: command.Takes("KEY"),
 	}
 	f := c.Flags()
@@ -80,6 +84,7 @@ the flag is killed or disabled. An existing route keeps its matches unless --mat
 		if err != nil {
 			return err
 		}
+		w.ForbidReplacing(cmd)
 		if len(matches) == 0 && !noMatches {
 			r.Matches, err = storedMatches(cmd.Context(), n, r.GetKey())
 			if err != nil {

@@ -1,16 +1,13 @@
 package flagcmd
 
 import (
-	"cmp"
 	"context"
 	"fmt"
-	"slices"
 
 	"github.com/spf13/cobra"
 
 	"github.com/hoistflags/hoist/cmd/hoist/internal/command"
 	"github.com/hoistflags/hoist/cmd/hoist/internal/failure"
-	"github.com/hoistflags/hoist/cmd/hoist/internal/input"
 	"github.com/hoistflags/hoist/cmd/hoist/internal/output"
 	"github.com/hoistflags/hoist/cmd/hoist/internal/remote"
 	"github.com/hoistflags/hoist/fsm"
@@ -28,6 +25,7 @@ func Segment(a *command.App) *cobra.Command {
 		[]string{"segments"},
 		segmentListCommand(a),
 		segmentGetCommand(a),
+		segmentCreateCommand(a),
 		segmentSetCommand(a),
 		editCommand(a, "segment", "beta-users", fsm.PutSegment{}),
 		segmentMembersCommand(a, "add", "Add users to a segment",
@@ -135,131 +133,6 @@ func getSegment(ctx context.Context, n *remote.Node, key string) (*hoistv1.GetSe
 	return n.Segments.Get(ctx, &hoistv1.GetSegmentRequest{Environment: n.Environment, Key: key})
 }
 
-// segmentSetCommand replaces the whole segment. Only --if-revision and --members-only guard against a concurrent edit.
-func segmentSetCommand(a *command.App) *cobra.Command {
-	var file, name, by, excludeFrom string
-	var include, exclude []string
-	var membersOnly bool
-	var keys keyFileOptions
-	var w *command.Writing
-	c := &cobra.Command{
-		Use: "set KEY", Aliases: []string{"create", "put"}, Short: "Create or replace a segment",
-		Long: "Create a segment, or replace it, including its name, exclusions and rules. Without -f, it keeps its owner and attribute.\n" +
-			"A warning names what the segment loses. To change only members, use --members-only, add or remove.\n\n" + keyFileHelp,
-		Example: `  hoist segment set beta-users --include user-7 --include user-8
-  hoist segment set customers --keys-from customers.csv --column "Customer ID"
-  hoist segment set customers --keys-from june.csv --members-only
-  hoist segment set staff -f staff.yaml`,
-		Args: func(cmd *cobra.Command, args []string) error {
-			if len(args) == 2 && args[1] == "-" {
-				return nil
-			}
-			return command.Takes("KEY")(cmd, args)
-		},
-	}
-	f := c.Flags()
-	f.StringVarP(&file, "file", "f", "", "complete definition, YAML or JSON; - reads standard input")
-	f.StringVar(&name, "name", "", "display name")
-	f.String("owner", "", "responsible team (default without -f: the current owner)")
-	f.StringVar(&by, "by", "", "attribute that the key lists refer to (default without -f: the current one, or targetingKey)")
-	f.BoolVar(&membersOnly, "members-only", false, "replace only the included keys of an existing segment")
-	f.StringArrayVar(&include, "include", nil, "key to include; repeat for more")
-	f.StringArrayVar(&exclude, "exclude", nil, "key to exclude; repeat for more")
-	f.Var(keyFilePath{&excludeFrom}, "exclude-from", "like --keys-from, for keys to exclude")
-	keys.addFlags(c)
-	c.RunE = func(cmd *cobra.Command, args []string) error {
-		if _, err := keys.keyArguments(cmd, args[1:]); err != nil {
-			return err
-		}
-		if err := keys.check(cmd, keys.path != "" || excludeFrom != ""); err != nil {
-			return err
-		}
-		for _, other := range []string{"file", "name", "owner", "by", "exclude", "exclude-from"} {
-			if membersOnly && cmd.Flags().Changed(other) {
-				return failure.Usage(cmd, "--members-only replaces only the included keys; remove it or --%s", other)
-			}
-		}
-		literal := slices.Concat(include, exclude)
-		if slices.Contains(literal, "-") {
-			return failure.Usage(cmd, "--include and --exclude take one key; to read standard input, use --keys-from - or --exclude-from -")
-		}
-		if file == "-" && (keys.path == "-" || excludeFrom == "-") || keys.path == "-" && excludeFrom == "-" {
-			return failure.Usage(cmd, "only one of -f, --keys-from and --exclude-from can read standard input")
-		}
-		warnOfKeyLists(a, literal)
-		segment := &hoistv1.Segment{}
-		if file != "" {
-			if err := input.ReadDefinition(cmd, file, segment); err != nil {
-				return err
-			}
-		}
-		segment.Key = args[0]
-		if cmd.Flags().Changed("name") {
-			segment.Name = name
-		}
-		keepOwner, keepBy := file == "" && !cmd.Flags().Changed("owner"), file == "" && !cmd.Flags().Changed("by")
-		if cmd.Flags().Changed("owner") {
-			segment.Owner = cmd.Flag("owner").Value.String()
-		}
-		if cmd.Flags().Changed("by") {
-			segment.By = by
-		}
-		var err error
-		segment.Include, err = keys.read(cmd, a, append(segment.Include, include...), keys.path)
-		if err != nil {
-			return err
-		}
-		segment.Exclude, err = keys.read(cmd, a, append(segment.Exclude, exclude...), excludeFrom)
-		if err != nil {
-			return err
-		}
-		count := len(segment.GetInclude()) + len(segment.GetExclude())
-		if count == 0 && file == "" {
-			a.Notef("warning: the segment will be empty; to read keys from standard input, pass --keys-from -")
-		}
-		var stored *hoistv1.SegmentState // read once, because a retry must send the same request
-		return writeKeys(cmd, a, w, args[0], "set", count,
-			func(ctx context.Context, n *remote.Node, o *hoistv1.WriteOptions) (*hoistv1.SegmentReceipt, error) {
-				if stored == nil && (keepOwner || keepBy) {
-					if stored, err = storedSegment(ctx, n, segment.GetKey(), membersOnly); err != nil {
-						return nil, err
-					}
-				}
-				if keepOwner {
-					segment.Owner = stored.GetSegment().GetOwner()
-				}
-				if keepBy {
-					segment.By = stored.GetSegment().GetBy()
-				}
-				if membersOnly {
-					stored.Segment.Include, segment = segment.GetInclude(), stored.GetSegment()
-					o.ExpectedRevision = cmp.Or(o.ExpectedRevision, &stored.Revision)
-				}
-				return n.Segments.Put(ctx, &hoistv1.PutSegmentRequest{Environment: n.Environment, Segment: segment, Write: o})
-			})
-	}
-	c, w = a.Changing(c, fsm.PutSegment{})
-	return c
-}
-
-// storedSegment returns a segment's current state. Unless whole is set, it omits the key lists, and is empty if the segment does not exist.
-func storedSegment(ctx context.Context, n *remote.Node, key string, whole bool) (*hoistv1.SegmentState, error) {
-	if whole {
-		response, err := getSegment(ctx, n, key)
-		return response.GetState(), err
-	}
-	all, err := listSegments(ctx, n, &hoistv1.ListSegmentsRequest{Environment: n.Environment, Query: key})
-	if err != nil {
-		return nil, err
-	}
-	for _, s := range all.GetSegments() {
-		if s.GetState().GetSegment().GetKey() == key {
-			return s.GetState(), nil
-		}
-	}
-	return &hoistv1.SegmentState{}, nil
-}
-
 func writeSegment(ctx context.Context, a *command.App, n *remote.Node, w *command.Writing, key, pastTense string,
 	call func(context.Context, *hoistv1.WriteOptions) (*hoistv1.SegmentReceipt, error)) error {
 	return command.Write(ctx, a, n, w, fmt.Sprintf("segment %s in %s %s", key, n.Environment, pastTense), call)
@@ -300,7 +173,10 @@ func segmentMembersCommand(a *command.App, verb, short string, name func(r *hois
 		if err := keys.check(cmd, keys.path != ""); err != nil {
 			return err
 		}
-		warnOfKeyLists(a, members)
+		if members, err = literalKeys(members, "separate the keys with spaces"); err != nil {
+			return err
+		}
+		warnOfFileNames(a, members)
 		if members, err = keys.read(cmd, a, members, keys.path); err != nil {
 			return err
 		}
@@ -377,6 +253,6 @@ func segmentRestoreCommand(a *command.App) *cobra.Command {
 		}),
 	}
 	c.Flags().Uint64Var(&revision, "revision", 0, "revision of the version to restore, as listed by history")
-	c, w = a.Changing(c, fsm.Restore{})
+	c, w = a.Changing(command.Confirming(c, weakeningKill), fsm.Restore{})
 	return command.Required(c, "revision")
 }

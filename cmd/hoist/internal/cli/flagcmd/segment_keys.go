@@ -16,6 +16,7 @@ import (
 	"github.com/hoistflags/hoist/cmd/hoist/internal/failure"
 	"github.com/hoistflags/hoist/cmd/hoist/internal/input"
 	"github.com/hoistflags/hoist/cmd/hoist/internal/keyfile"
+	"github.com/hoistflags/hoist/cmd/hoist/internal/output"
 	"github.com/hoistflags/hoist/cmd/hoist/internal/remote"
 	"github.com/hoistflags/hoist/evaluator/message"
 	hoistv1 "github.com/hoistflags/hoist/transport/api/hoist/v1"
@@ -122,11 +123,24 @@ func (k *keyFileOptions) read(cmd *cobra.Command, a *command.App, literal []stri
 	return append(literal, result.Keys...), nil
 }
 
-// warnOfKeyLists warns if a key on the command line looks like a list or names a file. Both are valid keys, so neither is an error.
-func warnOfKeyLists(a *command.App, keys []string) {
-	if i := slices.IndexFunc(keys, func(key string) bool { return strings.Contains(key, ",") }); i >= 0 {
-		a.Notef("warning: %.80q is one key, not a list; pass each key separately, or use --keys-from", keys[i])
+// literalKeys returns the keys that are given on the command line. A key with a comma must be in double quotes, because it could be meant
+// as a list. remedy says how to give several keys.
+func literalKeys(args []string, remedy string) (keys []string, err error) {
+	for _, key := range args {
+		if strings.Contains(key, ",") {
+			if !strings.HasPrefix(key, `"`) || !strings.HasSuffix(key, `"`) {
+				return nil, &failure.Error{Code: failure.ExitUsage, Message: output.Sprintf("invalid key %.80q: it contains a comma", key),
+					Try: output.Sprintf("%s; if this is one key, write %s", remedy, output.ShellWord(`"`+key+`"`))}
+			}
+			key = key[1 : len(key)-1]
+		}
+		keys = append(keys, key)
 	}
+	return keys, nil
+}
+
+// warnOfFileNames warns if a key on the command line names a file. It is a valid key, so that is not an error.
+func warnOfFileNames(a *command.App, keys []string) {
 	isFile := func(key string) bool {
 		info, err := os.Stat(key)
 		return err == nil && info.Mode().IsRegular()

@@ -128,11 +128,6 @@ If the flag already serves a percentage, the rollout continues from it and keeps
 				request.Write = o
 				return n.Rollouts.Start(ctx, request)
 			}
-			if from.controls == "" {
-				if err := a.ConfirmStart(cmd, write, start); err != nil {
-					return err
-				}
-			}
 			started, err := command.Send(cmd.Context(), a, write, start)
 			if err != nil {
 				return err
@@ -268,11 +263,20 @@ func showProbes(a *command.App, probes []*hoistv1.RolloutProbe) {
 	}
 }
 
-// reportDryRun reports that a plan is valid. A query that does not pass is a warning and not an error, because a candidate without users
-// has no data yet.
+// reportDryRun reports that a plan is valid. It fails if a query cannot be run. A query that does not pass is only a warning, because a
+// candidate without users has no data yet.
 func reportDryRun(a *command.App, started *hoistv1.StartRolloutResponse) error {
+	var unmeasured error
+	for _, p := range started.GetProbes() {
+		if p.GetVerdict() == string(model.VerdictError) {
+			unmeasured = failure.New("correct its address or its query", "%s cannot be measured (dry run, nothing started)", p.GetName())
+		}
+	}
 	if a.Output != "table" {
-		return a.ShowMessage(started)
+		return cmp.Or(a.ShowMessage(started), unmeasured)
+	}
+	if unmeasured != nil {
+		return unmeasured
 	}
 	if r := started.GetRollout(); r != nil {
 		a.Notef("note: rollout %s is already running with this plan, so no rollout would start and no query was run", r.GetId())

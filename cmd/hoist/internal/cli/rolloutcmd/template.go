@@ -72,6 +72,7 @@ Rollouts that already run keep their plan. In a protected environment, and under
 		if err != nil {
 			return err
 		}
+		w.ForbidReplacing(c)
 		if !w.Conditional && w.EditChange == "" {
 			w.Conditional, w.IfRevision = true, stored.GetRevision()
 		}

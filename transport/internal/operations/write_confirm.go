@@ -1,0 +1,91 @@
+package operations
+
+import (
+	"context"
+	"strings"
+	"time"
+
+	"github.com/hoistflags/hoist/fsm"
+	"github.com/hoistflags/hoist/fsm/model"
+	"github.com/hoistflags/hoist/internal/format/phrase"
+	"github.com/hoistflags/hoist/transport/internal/problem"
+)
+
+// This file rejects the writes that need WriteOptions.confirmed.
+
+// usageTimeout limits how long a removal waits for the usage counts of other servers. Without them, the flag's usage is unknown.
+const usageTimeout = 2 * time.Second
+
+// checkConfirmed rejects a write that needs a confirmation and lacks it. built is the write's own command, and shaped the one that would be
+// proposed. A dry run and a change request get warnings instead, for the operator who confirms or approves them.
+func (wr *writer) checkConfirmed(ctx context.Context, w *checkedWrite, p fsm.Proposal, built, shaped fsm.Command) error {
+	o := w.Options
+	if o.GetConfirmed() || o.GetDryRun() || o.GetChangeTitle() != "" || o.GetChangeId() != "" {
+		return nil
+	}
+	risks := wr.risksToConfirm(ctx, w, built)
+	if len(risks) == 0 {
+		return nil
+	}
+	// A write that would fail anyway gets that error, so that a caller without the permission learns nothing about the flag.
+	if err := wr.awaitAcknowledged(ctx); err != nil {
+		return err
+	}
+	if _, err := wr.simulate(ctx, p, shaped, &checkedWrite{}); err != nil {
+		return err
+	}
+	rejection := &model.Error{Kind: model.KindState, Op: built.Verb(), Code: phrase.CodeUnconfirmed, Detail: strings.Join(risks, "; ")}
+	const advice = "to write it anyway, set write.confirmed, or the header Hoist-Confirm: true"
+	rejection.Boilerplate = []string{"; " + advice}
+	return w.Target.Annotate(problem.WithAdvice(rejection, advice))
+}
+
+// risksToConfirm describes the flag in use that a command removes, and the kills that it weakens.
+func (wr *writer) risksToConfirm(ctx context.Context, w *checkedWrite, cmd fsm.Command) (risks []string) {
+	env, ok := w.EnvironmentBefore() // a kill or a disable has none
+	if !ok {
+		return nil
+	}
+	if _, restores := cmd.(fsm.Restore); restores {
+		for _, risk := range w.Before.UndoRisksOf(cmd) {
+			risks = append(risks, risk.String())
+		}
+	}
+	if action := removalBy(w, env, cmd); action != "" {
+		ctx, cancel := context.WithTimeout(ctx, usageTimeout)
+		defer cancel()
+		for _, use := range wr.checker.Impact.InUse(ctx, env, w.Target.Key, action) {
+			risks = append(risks, use.Message)
+		}
+	}
+	return risks
+}
+
+// removalBy returns how a command takes the flag that it names away from applications, or "" if it does not.
+func removalBy(w *checkedWrite, env *fsm.Environment, cmd fsm.Command) string {
+	isServedIn := func(env *fsm.Environment) bool {
+		f, _, exists := env.Snapshot().Flag(w.Target.Key)
+		return exists && !f.Archived()
+	}
+	if w.Target.Object != model.ObjectFlag || !isServedIn(env) {
+		return ""
+	}
+	archives := false
+	switch c := cmd.(type) {
+	case fsm.DeleteFlag:
+		return "deleting it"
+	case fsm.SetArchived:
+		archives = c.Archived
+	case fsm.PutFlag:
+		archives = c.Flag != nil && c.Flag.Archived
+	case fsm.Restore:
+		if fsm.Check(c) == nil {
+			after, err := w.Before.AfterCommands(env, w.Caller.Actor, []fsm.Command{c})
+			archives = err == nil && !isServedIn(after)
+		}
+	}
+	if archives {
+		return "archiving it"
+	}
+	return ""
+}

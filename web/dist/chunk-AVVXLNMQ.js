@@ -1,1 +1,0 @@
-import{Aa as f,Ic as o,Mc as r,Nc as n}from"./chunk-FQIEOI3T.js";function s(e){let{changed:t,effect:c,items:i}=e.receipt??{};return t&&!c&&!i&&!e.proposed?{effect:{summary:"What users get does not change now."}}:n(e)}function m({dryRun:e,inputs:t=[]}){return f(r,{of:o(async()=>s(await e()),t)})}export{s as a,m as b};

@@ -1,1 +1,0 @@
-import{b as o,c as r}from"./chunk-B24QJVUF.js";import"./chunk-7GZGNVRR.js";import"./chunk-NKSZVNMM.js";import"./chunk-Y3F4EGE7.js";import"./chunk-TIOKI3YQ.js";import"./chunk-AVVXLNMQ.js";import"./chunk-BZPPUNRF.js";import"./chunk-7ECYT5M3.js";import"./chunk-UQVJ3SMB.js";import"./chunk-2SE4DB7P.js";import"./chunk-FQIEOI3T.js";export{r as Experiments,o as useExperiments};

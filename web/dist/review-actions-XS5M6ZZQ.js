@@ -1,1 +1,0 @@
-import{a as o,b as r}from"./chunk-37PNWSN6.js";import"./chunk-3JH5QZHN.js";import"./chunk-BZPPUNRF.js";import"./chunk-UL76GB4B.js";import"./chunk-MO2HCJRO.js";import"./chunk-7ECYT5M3.js";import"./chunk-UQVJ3SMB.js";import"./chunk-2SE4DB7P.js";import"./chunk-FQIEOI3T.js";export{r as ReviewActions,o as confirmCancel};

@@ -1,1 +1,0 @@
-import{a as o,b as r,c as m}from"./chunk-UL76GB4B.js";import"./chunk-MO2HCJRO.js";import"./chunk-7ECYT5M3.js";import"./chunk-UQVJ3SMB.js";import"./chunk-2SE4DB7P.js";import"./chunk-FQIEOI3T.js";export{o as editActions,r as editAlternative,m as unblockActions};

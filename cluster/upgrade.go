@@ -28,6 +28,9 @@ type Upgrade struct {
 // Description returns a description of the upgrade status for an operator.
 func (u Upgrade) Description() string {
 	switch {
+	case u.Version < fsm.OldestLiveVersion && len(u.Lacking) > 0:
+		return fmt.Sprintf("cluster version %d is too old for a rolling upgrade: stop all servers, upgrade %s, and start them",
+			u.Version, strings.Join(u.Lacking, ", "))
 	case u.Next > u.Version && u.At.IsZero():
 		return fmt.Sprintf("all servers support cluster version %d; the leader will activate it", u.Next)
 	case u.Next > u.Version:

@@ -1,1 +1,1 @@
-import"./chunk-342BMCD7.js";
+import"./chunk-EV72474B.js";

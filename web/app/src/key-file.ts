@@ -124,11 +124,15 @@ export const headerRows = 20;
 /** An email address, a UUID or a number. */
 const identifier = /^([^ @]+@[^ @]+|[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}|[+-]?\d+([.,]\d+)*)$/i;
 
+/** A title and a header. */
+const maxCaptions = 2;
+
 const valueColumns = ({ cells }: Row) => cells.flatMap((cell, i) => (cell ? [i] : []));
 
 /**
  * defaultLayout returns the layout before the user's choices. One column has no header, but the user must confirm that if only the first
- * key is not an identifier. Of several columns the user chooses one, from the names in the first row that reaches the last column.
+ * one or two keys are not identifiers. Of several columns the user chooses one, from the names in the first row that reaches the last
+ * column.
  */
 export function defaultLayout({ rows }: Table): Layout {
   const columns = new Set(rows.flatMap(valueColumns));
@@ -138,9 +142,10 @@ export function defaultLayout({ rows }: Table): Layout {
     return { header: rows[header].cells.some((cell) => identifier.test(cell)) ? undefined : header, column: undefined };
   }
   const [column = 0] = columns;
-  const first = rows[0]?.cells[column] ?? "";
-  const others = rows.map(({ cells }) => cells[column]).filter((key) => key !== first);
-  const isAmbiguous = !identifier.test(first) && others.length > 0 && others.every((key) => identifier.test(key));
+  const keys = rows.map(({ cells }) => cells[column]);
+  const count = keys.findIndex((key) => identifier.test(key));
+  const captions = keys.slice(0, count);
+  const isAmbiguous = count > 0 && count <= maxCaptions && keys.every((key) => identifier.test(key) || captions.includes(key));
   return { header: isAmbiguous ? undefined : "none", column };
 }
 

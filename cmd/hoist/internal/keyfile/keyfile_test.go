@@ -96,3 +96,13 @@ func TestParse_NamesTheLineAndTheOption(t *testing.T) {
 		})
 	}
 }
+
+func TestParse_RejectsTitleThatIsDeclaredAsHeader(t *testing.T) {
+	for column, text := range map[string]string{"": "Customers\nID\n7\n42\n", "1": "Customers,\nID,name\n7,a\n42,b\n"} {
+		_, err := keyfile.Parse([]byte(text), keyfile.Options{Column: column, Header: true})
+		require.ErrorContains(t, err, `pass --column "ID"`)
+		result, err := keyfile.Parse([]byte(text), keyfile.Options{Column: "ID"})
+		require.NoError(t, err)
+		require.Equal(t, []string{"7", "42"}, result.Keys)
+	}
+}

@@ -122,23 +122,46 @@ func (t *table) selectByName(o Options) error {
 // identifier matches an email address, a UUID or a number.
 var identifier = regexp.MustCompile(`^([^ @]+@[^ @]+|(?i:[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12})|[+-]?\d+([.,]\d+)*)$`)
 
-// takeHeader removes the first row if it is declared as the header. If nothing is declared, it rejects a first key that is the only one
-// that is not an [identifier].
+// takeHeader removes the first row if it is declared as the header. It rejects a file whose other rows may begin with a header.
 func (t *table) takeHeader(o Options) error {
+	if o.NoHeader {
+		return nil
+	}
 	if o.Header {
 		t.header, t.rows = &t.rows[0], t.rows[1:]
+	}
+	captions := t.countCaptions()
+	if captions == 0 {
 		return nil
 	}
-	first := t.rows[0].cell(t.column)
-	if o.NoHeader || identifier.MatchString(first) {
-		return nil
+	last := t.rows[captions-1]
+	name := last.cell(t.column)
+	if captions == 1 && !o.Header {
+		return fmt.Errorf("%.80q in line %d could be a header or a key; pass --header to skip it, or --no-header to keep it", name, last.line)
 	}
-	others := slices.DeleteFunc(slices.Clone(t.rows), func(r row) bool { return r.cell(t.column) == first })
-	if len(others) == 0 || slices.ContainsFunc(others, func(r row) bool { return !identifier.MatchString(r.cell(t.column)) }) {
-		return nil
+	return fmt.Errorf("%.80q in line %d could be a header below a title, or a key; pass --column %.80q to read the keys below it, "+
+		"or --no-header to keep every row", name, last.line, name)
+}
+
+// maxCaptions allows for a title and a header.
+const maxCaptions = 2
+
+// countCaptions returns the number of first keys that are not an [identifier], if all other keys are one. Otherwise it returns 0.
+func (t *table) countCaptions() int {
+	var keys []string
+	for _, r := range t.rows {
+		keys = append(keys, r.cell(t.column))
 	}
-	return fmt.Errorf("%.80q in line %d could be a header or a key; pass --header to skip it, or --no-header to keep it",
-		first, t.rows[0].line)
+	count := slices.IndexFunc(keys, identifier.MatchString)
+	if count < 1 || count > maxCaptions {
+		return 0
+	}
+	for _, key := range keys[count:] {
+		if !identifier.MatchString(key) && !slices.Contains(keys[:count], key) { // concatenated exports repeat their header
+			return 0
+		}
+	}
+	return count
 }
 
 // checkWidths rejects rows whose cells may have shifted, as they do after an unquoted delimiter, and captions between or below the rows.

@@ -18,6 +18,7 @@ import (
 	"github.com/hoistflags/hoist/cmd/hoist/internal/output"
 	"github.com/hoistflags/hoist/cmd/hoist/internal/remote"
 	"github.com/hoistflags/hoist/evaluator/message"
+	"github.com/hoistflags/hoist/fsm"
 	"github.com/hoistflags/hoist/fsm/replay/duration"
 	"github.com/hoistflags/hoist/internal/format/clustertime"
 	hoistv1 "github.com/hoistflags/hoist/transport/api/hoist/v1"
@@ -380,8 +381,11 @@ func (d *diagnosis) compareServers(ctx context.Context, n *remote.Node, s *hoist
 		}
 	}
 	if len(versions) > 1 {
-		d.add(cluster.SeverityWarning, "finish the upgrade: new features become available once all servers support them",
-			"%d releases are running: %v", len(versions), slices.Sorted(maps.Keys(versions)))
+		remedy := "finish the upgrade: new features become available once all servers support them"
+		if s.GetClusterVersion() < fsm.OldestLiveVersion {
+			remedy = "stop all servers, upgrade them and start them: the data is too old for a rolling upgrade"
+		}
+		d.add(cluster.SeverityWarning, remedy, "%d releases are running: %v", len(versions), slices.Sorted(maps.Keys(versions)))
 	}
 	if consistent {
 		d.add(cluster.SeverityOK, "", "%s responded, with no difference at equal revisions", message.Counted(compared, "server"))

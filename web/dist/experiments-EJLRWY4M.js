@@ -1,1 +1,0 @@
-import{b as o,c as r}from"./chunk-2MRC24MC.js";import"./chunk-X4UUPFGW.js";import"./chunk-HHQ26ES2.js";import"./chunk-BUKHHVR5.js";import"./chunk-Z42D3NDR.js";import"./chunk-HARALM3I.js";import"./chunk-D7JKNOG5.js";import"./chunk-F562ATPD.js";import"./chunk-UQVJ3SMB.js";import"./chunk-CPGTBXZ3.js";import"./chunk-342BMCD7.js";export{r as Experiments,o as useExperiments};

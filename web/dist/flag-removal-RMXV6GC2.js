@@ -1,0 +1,1 @@
+import{t as o}from"./chunk-3KQSR3YP.js";import"./chunk-EV72474B.js";export{o as removeFlags};

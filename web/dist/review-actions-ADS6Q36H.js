@@ -1,1 +1,0 @@
-import{a as o,b as r}from"./chunk-ZTLJJRAJ.js";import"./chunk-FXGIOPMW.js";import"./chunk-D7JKNOG5.js";import"./chunk-OH6R2DLQ.js";import"./chunk-5GCEFG5B.js";import"./chunk-F562ATPD.js";import"./chunk-UQVJ3SMB.js";import"./chunk-CPGTBXZ3.js";import"./chunk-342BMCD7.js";export{r as ReviewActions,o as confirmCancel};

@@ -1,1 +1,0 @@
-import{a as o,b as r,c as m}from"./chunk-OH6R2DLQ.js";import"./chunk-5GCEFG5B.js";import"./chunk-F562ATPD.js";import"./chunk-UQVJ3SMB.js";import"./chunk-CPGTBXZ3.js";import"./chunk-342BMCD7.js";export{o as editActions,r as editAlternative,m as unblockActions};

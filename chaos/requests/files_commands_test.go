@@ -63,8 +63,8 @@ var unscriptedCommands = map[string][]string{
 	"every history uses it": {"apply", "env create", "env policy", "template put"},
 	"it changes no result itself": {
 		"change comment", "change edit", "change open", "change reject", "change request-", "promotion reject", "promotion validate",
-		"cluster finalize", "env budget", "env order", "experiment archive", "experiment delete", "guard accept", "guard cancel",
-		"guard measure", "member", "metric delete", "notification", "template delete", "tenant create", "token",
+		"cluster finalize", "env budget", "env order", "experiment archive", "experiment delete", "experiment set",
+		"guard accept", "guard cancel", "guard measure", "member", "metric delete", "notification", "template delete", "tenant create", "token",
 	},
 	"it replaces or deletes all environments, and so ends a history": {"cluster restore", "tenant delete"},
 }

@@ -28,7 +28,7 @@ function proposeRollout(key) {
 }
 
 async function approveAndApply(id) {
-  await hoist.call("ChangeService/Move", { id, move: "approve" }, bob);
+  await hoist.approve(id, bob);
   await hoist.call("ChangeService/Move", { id, move: "apply" }, bob);
 }
 
@@ -326,7 +326,7 @@ test("edit: cannot make a request skip its rollout", async (t) => {
   await page.locator(".draft-bar .effect", { hasText: "Everyone gets on" }).waitFor();
   await button(page, "Propose to release to everyone").click();
   await page.getByRole("alert").getByText("skip the steps").waitFor();
-  await hoist.call("ChangeService/Move", { id, move: "approve" }, bob);
+  await hoist.approve(id, bob);
   await hoist.call("ChangeService/Move", { id, move: "schedule", scheduledAt: "2040-01-01T00:00:00Z" }, bob);
   await page.goto(`${hoist.url}/ui/?env=dev&at=activity`);
   await page.getByRole("complementary", { name: "Upcoming" }).getByRole("link", { name: "Pilot" }).waitFor();

@@ -163,7 +163,13 @@ export async function startDevServer(definitions, args = []) {
     return (await answer.json()).variant;
   };
 
-  return { url, link, admin, backend, call, evaluateVariant, stop: () => server.stdin.end() };
+  /** approve approves a change request as it is now, even if it was edited. */
+  const approve = async (id, token) => {
+    const { change } = await call("ChangeService/Get", { id }, token);
+    return call("ChangeService/Move", { id, move: "approve", diffHash: change.diffHash }, token);
+  };
+
+  return { url, link, admin, backend, call, approve, evaluateVariant, stop: () => server.stdin.end() };
 }
 
 /**

@@ -554,3 +554,28 @@ test("review: an editor comments without a verdict, and the end of the session k
   await page.keyboard.press("Enter");
   await page.locator(".draft-bar .effect", { hasText: "hooli" }).waitFor();
 });
+
+test("the timeline marks a window that no longer has an effect", async (t) => {
+  const put = (fields) => hoist.call("FlagService/Put", { environment: "dev", flag: flag("window", fields) });
+  await put({});
+  const times = { start: "2040-03-01T09:00:00Z", end: "2040-03-01T18:00:00Z" };
+  await hoist.call("ScheduleService/Create", { schedule: { environment: "dev", flag: "window", action: "ENABLE", ...times } });
+  const page = await open(t, "flag=window");
+  await timeline(page).getByText("Targeting is on").waitFor();
+  assert.equal(await timeline(page).getByText("No effect").count(), 0);
+  await put({ enabled: true, rules: targets("ann"), default: { variant: "off" } });
+  await page.reload();
+  await timeline(page).getByText("No effect").waitFor();
+});
+
+test("the dialog confirms the removal of a flag whose use it has shown", async (t) => {
+  await hoist.call("FlagService/Put", { environment: "dev", flag: flag("used", { enabled: true }) });
+  assert.equal(await hoist.evaluateVariant("used"), "on");
+  await assert.rejects(hoist.call("FlagService/SetArchived", { environment: "dev", key: "used", archived: true }), /is evaluated by/);
+  const page = await open(t, "flag=used");
+  await chooseAction(page, "Archive");
+  await page.getByRole("dialog").getByText("is evaluated by").waitFor();
+  await button(page.getByRole("dialog"), "Archive").click();
+  await page.getByText("Archived used in dev").waitFor();
+  assert.equal(await hoist.evaluateVariant("used"), undefined);
+});

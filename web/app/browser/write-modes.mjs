@@ -36,11 +36,7 @@ function createMode(name, policy, { authorScope, approverScope } = {}) {
         `open change requests (${name})`,
       );
       for (const { id } of requests) {
-        await hoist.call(
-          "ChangeService/Move",
-          { id, move: "approve" },
-          await createToken(hoist, "bob", "approver", { scope: approverScope }),
-        );
+        await hoist.approve(id, await createToken(hoist, "bob", "approver", { scope: approverScope }));
         await hoist.call("ChangeService/Move", { id, move: "apply" });
       }
     },

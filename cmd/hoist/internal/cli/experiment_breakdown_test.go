@@ -35,13 +35,14 @@ func TestExperimentCreate_AnalysisOptions(t *testing.T) {
 	mustFail(t, failure.ExitFailed, "top-level context attribute", create("--covariate", "/user/spend")...)
 	mustRun(t, create()...)
 	mustFail(t, failure.ExitFailed, "has no breakdown", "experiment", "get", "colour", "--breakdown")
-	mustRun(t, create("--planned-users", "9000", "--planned-end", "--covariate", "spend", "--breakdown", "country,plan")...)
+	set := func(more ...string) []string { return append([]string{"experiment", "set", "colour"}, more...) }
+	mustRun(t, set("--planned-users", "9000", "--planned-end", "--covariate", "spend", "--breakdown", "country,plan")...)
 	require.Contains(t, mustRun(t, "experiment", "get", "colour"),
 		"planned end at 9000 users\ncovariate: spend\nbreakdown by: country, plan\n")
 
-	mustFail(t, failure.ExitFailed, "--min-duration", create("--min-duration", "7")...)
-	mustFail(t, failure.ExitFailed, "expected 1s to 365d", create("--min-duration", "400d")...)
-	mustRun(t, create("--min-duration", "7d")...)
+	mustFail(t, failure.ExitFailed, "--min-duration", set("--min-duration", "7")...)
+	mustFail(t, failure.ExitFailed, "expected 1s to 365d", set("--min-duration", "400d")...)
+	mustRun(t, set("--min-duration", "7d")...)
 	mustRun(t, "experiment", "start", "colour")
 	require.Contains(t, mustRun(t, "experiment", "get", "colour"),
 		"blue is not safe to ship: the results do not cover the minimum duration of 7 days (about 8 days left)")

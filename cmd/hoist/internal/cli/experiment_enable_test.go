@@ -74,8 +74,8 @@ func TestExperimentStart_FlagThatScheduleKeepsEnabled(t *testing.T) {
 	mustFail(t, failure.ExitFailed, "keeps the flag enabled", "experiment", "start", "price", "--enable")
 	require.Equal(t, 40, countOf40UsersServedBetaOn(t))
 
-	mustRunWithStderr(t, "enabled only by schedule", append(create, "on,off")...)
-	mustFail(t, failure.ExitFailed, `users currently get "on"`, append(create, "off,on")...)
+	mustRunWithStderr(t, "enabled only by schedule", "experiment", "set", "price", "--split", "on,off")
+	mustFail(t, failure.ExitFailed, `users currently get "on"`, "experiment", "set", "price", "--split", "off,on")
 	mustFail(t, failure.ExitConflict, "hoist flag enable beta", "experiment", "start", "price")
 	mustRun(t, "flag", "enable", "beta")
 	mustRun(t, "experiment", "start", "price")

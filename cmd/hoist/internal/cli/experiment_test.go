@@ -98,7 +98,7 @@ func TestExperiment_MutuallyExclusiveGroup(t *testing.T) {
 	require.Contains(t, mustRun(t, "experiment", "get", "price"), "group checkout: includes 60% of the group's users")
 	mustFail(t, failure.ExitConflict,
 		`group "checkout" has 40% of its users free, and this experiment needs 60%; price has 60%`, "experiment", "start", "layout")
-	mustRun(t, create("layout", "checkout=40%")...)
+	mustRun(t, "experiment", "set", "layout", "--group", "checkout=40%")
 	mustRun(t, "experiment", "start", "layout")
 	count := map[string]int{}
 	for i := range 40 {

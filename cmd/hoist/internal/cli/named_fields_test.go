@@ -69,6 +69,19 @@ func TestMetricPut_ChangesOnlyWhatItNames(t *testing.T) {
 	require.NotContains(t, outputOf(t, "metric list"), "500")
 }
 
+func TestExperimentSet_ChangesOnlyWhatItNames(t *testing.T) {
+	t.Parallel()
+	startDevServer(t)
+	const create = "experiment create colour --flag search --split off=80%,on=20% --metric sales"
+	outputOfLines(t, "flag create search --default off --enabled", "metric put sales --event purchase", "metric put errors --event error",
+		create+" --guardrail errors")
+	mustFail(t, failure.ExitConflict, "exists", strings.Fields(create)...)
+	outputOf(t, "experiment set colour --hypothesis faster")
+	for _, kept := range []string{`"guardrails": *\[\s*"errors"`, `"weight": *20`, `"faster"`} {
+		require.Regexp(t, kept, outputOf(t, "experiment get colour -o json"))
+	}
+}
+
 func TestFlagSet_RemovesOnlyNamedTags(t *testing.T) {
 	t.Parallel()
 	startDevServer(t)

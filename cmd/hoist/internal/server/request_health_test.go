@@ -192,7 +192,7 @@ func TestRequestHealth_WaitsWhileTheApplicationKeepsCrashing(t *testing.T) {
 		t.Run(fmt.Sprint("behind an edge: ", behindEdge), func(t *testing.T) {
 			withCanary(t, func(c *canary) {
 				survivor, _ := c.startProcess("shop", behindEdge)
-				c.mustRun("rollout start checkout --steps 50,100 --hold 2m")
+				c.startAtHalf("2m")
 				for range 8 {
 					sdk, crash := c.startProcess("shop", behindEdge)
 					c.serve(sdk, 15*time.Second, healthyRequests, healthyRequests)
@@ -216,7 +216,7 @@ func TestRequestHealth_WaitsWhileOneOfTwoApplicationsIsSilent(t *testing.T) {
 	withCanary(t, func(c *canary) {
 		shop, _ := c.startProcess("shop", false)
 		mailer, silenceMailer := c.startProcess("mailer", true)
-		c.mustRun("rollout start checkout --steps 50,100 --hold 2m")
+		c.startAtHalf("2m")
 		c.serve(mailer, 10*time.Second, healthyRequests, healthyRequests)
 		silenceMailer()
 		c.serve(shop, 3*time.Minute, healthyRequests, healthyRequests)
@@ -232,7 +232,7 @@ func TestRequestHealth_WaitsWhileOneOfTwoApplicationsIsSilent(t *testing.T) {
 func TestRequestHealth_IgnoresRecycledWorkersAndOtherApplications(t *testing.T) {
 	withCanary(t, func(c *canary) {
 		_, loseOldProcess := c.startProcess("shop", false)
-		c.mustRun("rollout start checkout --steps 50,100 --hold 2m")
+		c.startAtHalf("2m")
 		loseOldProcess()
 		for range 6 {
 			worker, _ := c.startProcess("shop", false)
@@ -252,7 +252,7 @@ func TestRequestHealth_IgnoresCrashesOnlyIfTheScopeExcludesTheFlag(t *testing.T)
 				c.useNewToken("app")
 				shop, _ := c.startProcess("server", false)
 				c.useNewToken("app", scope)
-				c.mustRun("rollout start checkout --steps 50,100 --hold 90s")
+				c.startAtHalf("90s")
 				for range 6 {
 					_, crash := c.startProcess("server", false)
 					crash()
@@ -291,4 +291,11 @@ func TestRolloutStart_BuiltInPlanNeedsCountsOrNoAnalysis(t *testing.T) {
 		c.requireEnded(model.PhaseCompleted)
 		require.Contains(c.t, c.mustRun("rollout start checkout"), "nothing to roll out")
 	})
+}
+
+// startAtHalf starts a rollout with the request check of the built-in plan, which completes after one hold at 50 %.
+func (c *canary) startAtHalf(hold string) {
+	c.mustRun("rollout start -f " + writeTempFile(c.t, "plan.yaml", `{kind: RolloutPlan, name: checkout, flag: checkout,
+  target: {variant: "on"}, steps: [{setWeight: 50}, {hold: `+hold+`}], progressDeadline: 1h, onDeadline: pause,
+  analysis: {background: {metrics: [{name: requests, requests: {}}]}}}`))
 }

@@ -115,7 +115,7 @@ func TestRequestHealth_IgnoresAnIdleFunctionAndAnUnrelatedApplication(t *testing
 		})
 		require.NoError(c.t, function.Flush(c.t.Context()))
 		freeze()
-		c.mustRun("rollout start checkout --steps 50,100 --hold 2m")
+		c.startAtHalf("2m")
 		c.serveHTTP(unrelated, 30*time.Second, func(visit) int { return http.StatusInternalServerError })
 		c.serve(shop, 2*time.Minute, healthyRequests, healthyRequests)
 		c.requireEnded(model.PhaseCompleted)

@@ -21,7 +21,7 @@ import (
 func Experiment(a *command.App) *cobra.Command {
 	return command.Noun("experiment", "Run A/B tests on the variants of a flag",
 		"  hoist experiment get button-colour", []string{"experiments"},
-		experimentCreateCommand(a), experimentListCommand(a), experimentGetCommand(a), experimentPlanCommand(a),
+		experimentCreateCommand(a), experimentSetCommand(a), experimentListCommand(a), experimentGetCommand(a), experimentPlanCommand(a),
 		experimentActionCommand(a, "start", "Start an experiment: assign users to its variants", "started"),
 		experimentActionCommand(a, "pause", "Pause an experiment: serve the control to all users until it is resumed", "paused"),
 		experimentActionCommand(a, "resume", "Resume an experiment: users get their earlier variants again", "resumed"),
@@ -32,20 +32,34 @@ func Experiment(a *command.App) *cobra.Command {
 }
 
 func experimentCreateCommand(a *command.App) *cobra.Command {
-	x := &hoistv1.Experiment{}
-	var split, group string
-	var w *command.Writing
-	c := &cobra.Command{
+	c := experimentPutCommand(a, &cobra.Command{
 		Use:   "create KEY",
-		Short: "Create an experiment, or change one that has not started",
+		Short: "Create an experiment",
 		Long: `Create an experiment, which assigns each user to one of several variants of a flag and compares their metrics. The first variant is the
 control, which users get today: for a disabled flag, its off variant. Nothing changes for users until the experiment is started.`,
 		Example: `  hoist experiment create button-colour --flag button --split red,blue --metric sales
   hoist experiment create button-colour --flag button --split red=80%,blue=20% --metric sales --guardrail errors --min-duration 7d
   hoist experiment create button-colour --flag button --split red,blue --metric sales --group checkout=30%
   hoist experiment create button-colour --flag button --split red,blue --metric revenue --planned-users 50000 --planned-end --covariate spend30d`,
-		Args: command.Takes("KEY"),
-	}
+	})
+	return command.Required(command.Required(command.Required(c, "split"), "metric"), "flag")
+}
+
+func experimentSetCommand(a *command.App) *cobra.Command {
+	return experimentPutCommand(a, &cobra.Command{
+		Use:     "set KEY",
+		Short:   "Change an experiment that has not started",
+		Long:    "Change an experiment that has not started. Options that are not given keep their stored values.",
+		Example: "  hoist experiment set button-colour --guardrail errors --min-duration 7d",
+	})
+}
+
+// experimentPutCommand completes c as a command that writes the draft of an experiment.
+func experimentPutCommand(a *command.App, c *cobra.Command) *cobra.Command {
+	x := &hoistv1.Experiment{}
+	var split, group string
+	var w *command.Writing
+	c.Args = command.Takes("KEY")
 	f := c.Flags()
 	f.StringVar(&x.Flag, "flag", "", "the flag whose variants are compared")
 	f.StringVar(&split, "split", "", "variants and their weights, control first: red=80%,blue=20%, or red,blue for equal weights")
@@ -70,9 +84,6 @@ control, which users get today: for a disabled flag, its off variant. Nothing ch
 		if err != nil {
 			return err
 		}
-		if x.GetPlannedEnd() && x.GetPlannedUsers() == 0 {
-			return failure.Usage(cmd, "--planned-end needs --planned-users; hoist experiment plan computes the number")
-		}
 		if group != "" {
 			groupWeights, err := input.ParseWeights(group)
 			if err != nil || len(groupWeights) != 1 {
@@ -85,6 +96,20 @@ control, which users get today: for a disabled flag, its off variant. Nothing ch
 		if err != nil {
 			return err
 		}
+		w.ForbidReplacing(cmd)
+		if cmd.Name() == "set" {
+			stored, err := n.Experiments.Get(cmd.Context(), &hoistv1.GetExperimentRequest{Environment: n.Environment, Key: x.GetKey()})
+			if err != nil {
+				return err
+			}
+			keepUnnamedSettings(cmd, x, stored.GetExperiment())
+			if w.EditChange == "" {
+				w.RequireRevision(stored.GetExperiment().GetRevision())
+			}
+		}
+		if x.GetPlannedEnd() && x.GetPlannedUsers() == 0 {
+			return failure.Usage(cmd, "--planned-end needs --planned-users; hoist experiment plan computes the number")
+		}
 		save := func(ctx context.Context, o *hoistv1.WriteOptions) (*hoistv1.ExperimentReceipt, error) {
 			return n.Experiments.Put(ctx, &hoistv1.PutExperimentRequest{Environment: n.Environment, Experiment: x, Write: o})
 		}
@@ -94,8 +119,23 @@ control, which users get today: for a disabled flag, its off variant. Nothing ch
 		noteStartCommand(cmd.Context(), a, n, x)
 		return nil
 	}
-	c, w = a.Changing(command.Required(command.Required(command.Required(c, "split"), "metric"), "flag"), fsm.PutExperiment{})
+	c, w = a.Changing(c, fsm.PutExperiment{})
 	return c
+}
+
+// keepUnnamedSettings gives x the stored value of each field whose option was not given.
+func keepUnnamedSettings(cmd *cobra.Command, x, stored *hoistv1.Experiment) {
+	from, to := stored.ProtoReflect(), x.ProtoReflect()
+	for name, option := range map[string]string{
+		"flag": "flag", "arms": "split", "metric": "metric", "guardrails": "guardrail", "pauseOnGuardrail": "pause-on-guardrail",
+		"hypothesis": "hypothesis", "name": "name", "controls": "controls", "splitBy": "split-by", "group": "group", "groupShare": "group",
+		"plannedUsers": "planned-users", "plannedEnd": "planned-end", "minDuration": "min-duration", "covariate": "covariate",
+		"breakdown": "breakdown",
+	} {
+		if field := from.Descriptor().Fields().ByJSONName(name); !cmd.Flags().Changed(option) && from.Has(field) {
+			to.Set(field, from.Get(field))
+		}
+	}
 }
 
 // noteStartCommand prints the command that starts a draft. It prints nothing if the draft must be changed first, about which the server has

@@ -42,7 +42,7 @@ prints a line for each metric and variant.
 				switch {
 				case breakdown && len(x.GetBreakdown()) == 0:
 					return fmt.Errorf(
-						"experiment %q has no breakdown: its attributes must be declared before the start, with hoist experiment create --breakdown",
+						"experiment %q has no breakdown: its attributes must be declared before the start, with hoist experiment set --breakdown",
 						x.GetKey(),
 					)
 				case a.Output == "csv" && breakdown:

@@ -59,7 +59,7 @@ func editTargeting(
 	}
 	if startsPilot(cmd.Context(), n, w, before, flag) {
 		flag.Default = &evaluator.Serve{Variant: flag.Off}
-		result += "; its default is now " + flag.Off
+		result += ", and its default set to " + flag.Off
 	}
 	// A request that names nothing could count as the whole flag, and set back what an earlier scheduled request changes.
 	if changed := merge.ChangedFlagPaths(before, flag); len(changed) > 0 {

@@ -421,3 +421,15 @@ func TestImport_RejectsFileInFolderOfOtherType(t *testing.T) {
 	require.Contains(t, got.Findings.String(), "experiment does not belong in this folder")
 	require.Contains(t, got.Findings.String(), "target-group does not belong in this folder")
 }
+
+func TestImport_ServesExperimentUnderFlagNameOfPlatform(t *testing.T) {
+	const experiment = "flag: checkout\nplatforms: [{name: iOS, flag: ios checkout, value: true}, {name: Web, flag: checkout}]\nvalue: false\n"
+	env := mustImportAndRoundTrip(t, experiment)
+	require.Len(t, env.Flags(), 2)
+	require.Equal(t, "true", evaluateFlag(env, "ios-checkout", map[string]any{"rox.platform": "iOS"}).Variant)
+	require.Equal(t, "false", evaluateFlag(env, "ios-checkout", map[string]any{"rox.platform": "Android"}).Variant)
+
+	disabled := mustImportAndRoundTrip(t, experiment+"enabled: false\n")
+	require.Equal(t, "in-code", evaluateFlag(disabled, "ios-checkout", map[string]any{"rox.platform": "iOS"}).Variant)
+	require.Contains(t, importFiles(t, experiment, "flag: ios checkout\n").Findings.String(), "of platform iOS is also described in")
+}

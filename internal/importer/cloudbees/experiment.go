@@ -268,9 +268,6 @@ func (d *document) parsePlatforms(x *experiment, n node) {
 		if p.name == "" {
 			d.reject(item.get("name").at, "platform-name", "a platform without a name (name it, or remove the entry)")
 		}
-		if p.flag != "" {
-			d.warn(item.get("flag").at, "key-unknown", "the flag name of a platform is kept as an annotation and has no effect")
-		}
 		p.branch = d.parseBranch(item)
 		x.platforms = append(x.platforms, p)
 	}

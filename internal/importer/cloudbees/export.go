@@ -1,6 +1,7 @@
 package cloudbees
 
 import (
+	"bytes"
 	"errors"
 	"path"
 	"slices"
@@ -35,6 +36,9 @@ func Export(content fsm.Content, o Options) *Exported {
 		e.writeFile(s, path.Join(groupsFolder, g.Key+".yaml"), "segment", g.Key, converted.write)
 	}
 	for _, f := range content.Flags {
+		if f.Annotations[annotationAliasOf] != "" { // the file of the other flag names it
+			continue
+		}
 		converted, err := e.convertFlag(f)
 		if err != nil {
 			e.reject("flag", f.Key, err)
@@ -107,6 +111,11 @@ func (e *exporter) verify(reimported *Imported) {
 		}
 	}
 	for _, f := range e.content.Flags {
+		if other := f.Annotations[annotationAliasOf]; other != "" {
+			if got := flags[f.Key]; got == nil || !bytes.Equal(got.Canonical(), f.Canonical()) {
+				e.reject("flag", f.Key, newInexpressibleError("", "it no longer just follows flag %s", other))
+			}
+		}
 		if e.out.Objects["flag/"+f.Key] == "" {
 			continue
 		}

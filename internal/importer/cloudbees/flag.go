@@ -15,6 +15,7 @@ import (
 const (
 	annotationName     = "cloudbees.name"               // the original name, if it is not a valid key
 	annotationPlatform = "cloudbees.platformFlag."      // + platform prefix: the platform's flag name
+	annotationAliasOf  = "cloudbees.platformFlagOf"     // on the flag with such a name: the key of the flag that it follows
 	annotationUnknown  = "cloudbees.unknown."           // + rule ID: references that the clauses cannot hold; see unknown
 	annotationRegex    = "cloudbees.regex."             // + rule ID and clause: a pattern that is not valid RE2
 	annotationRenamed  = "cloudbees.attribute."         // + attribute: its original name

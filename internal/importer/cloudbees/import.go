@@ -113,6 +113,7 @@ func (s *sourceTree) build(o Options, single bool) *Imported {
 			im.buildFlag(x)
 		}
 	}
+	im.addPlatformFlags()
 	return im.finish()
 }
 

@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"github.com/hoistflags/hoist/fsm/model"
+	"github.com/hoistflags/hoist/fsm/replay/drift"
 )
 
 // This file finds the definition from which an item of the flag files was edited. Apply must never reach it.
@@ -18,15 +19,25 @@ func (m *filesMerger) baseOf(h itemHistory, r fileRecord) (base []byte, seen uin
 	if f != nil && (f.IsOneTime || !m.IsOneTime) { // an import knows nothing of the files that took over its items
 		base, seen = h.recordedDefinition(f), f.revision
 	}
-	if last := len(historyUpTo(h.versions, m.Exports[h.node].Revision)) - 1; last >= 0 {
-		if v := h.versions[last]; v.Revision > seen && v.Record != nil {
-			return h.definitionAt(last), v.Revision
-		}
+	if exported, revision := h.exportedDefinition(m.Exports[h.node], base); exported != nil && revision > seen {
+		return exported, revision
 	}
 	if base == nil || m.KeepsDrift || m.IsOneTime {
 		return base, seen
 	}
 	return h.withAppliesOf(m.Actor, base), seen
+}
+
+// exportedDefinition returns what an export has copied into the files, and the revision of that version. It returns nil if that is unknown.
+func (h itemHistory) exportedDefinition(export drift.Export, record []byte) (definition []byte, revision uint64) {
+	last := len(historyUpTo(h.versions, export.Revision)) - 1
+	if last < 0 || export.OmitsNewKeys && record == nil { // such an export adds no item
+		return nil, 0
+	}
+	if definition = h.definitionAt(last); export.OmitsNewKeys {
+		definition = decodeDatedItem(h.kind, definition).WithKeysOf(decodeDatedItem(h.kind, record)).Canonical()
+	}
+	return definition, h.versions[last].Revision
 }
 
 // withAppliesOf returns a record with the edits of the applies that an actor has made since. An author's own hotfix is no drift to them.

@@ -129,7 +129,8 @@ func TestImpact_FollowsPreviewPermissions(t *testing.T) {
 			Address: web.URL, Token: n.CreateToken(t, string(role), model.Grant{Role: role}),
 		})
 		require.NoError(t, err)
-		got, err := api.Manifests.Diff(t.Context(), &hoistv1.DiffRequest{Force: true, Prune: true, Impact: true})
+		got, err := api.Manifests.Diff(t.Context(), &hoistv1.DiffRequest{Force: true, Impact: true,
+			Manifest: &hoistv1.Manifest{Flags: [][]byte{[]byte(apitest.BoolFlagServing("checkout", "on"))}}})
 		if examples < 0 {
 			require.Equal(t, connect.CodePermissionDenied, connect.CodeOf(err))
 			continue

@@ -113,7 +113,7 @@ func TestWarnings_LargePruneSeesLatestEvaluations(t *testing.T) {
 			f.evaluateAsApplication("shop", "a", fmt.Sprint("f", 988+i), `{}`)
 		}
 		done, err := hoistv1connect.NewManifestServiceClient(f.network.httpClient, "http://a").Apply(t.Context(),
-			&hoistv1.ApplyRequest{Force: true, Prune: true})
+			&hoistv1.ApplyRequest{Force: true, Prune: true, PruneInUse: true})
 		require.NoError(t, err)
 		warnings := withoutPartialDataWarning(done.GetReceipt().GetWarnings())
 		require.Len(t, warnings, 11)
@@ -129,4 +129,27 @@ func TestUsageReport_RejectsBadInput(t *testing.T) {
 		require.Equal(t, http.StatusBadRequest, response.Status)
 		require.Contains(t, response.Body, "invalid report")
 	}
+}
+
+func TestPrune_KeepsFlagUntilItIsUnused(t *testing.T) {
+	withFleetServingCheckout(t, func(t *testing.T, f *fleet) {
+		f.startServerWithConfig("a", nil)
+		f.startServerWithConfig("b", nil)
+		apply := func(flags ...[]byte) []*hoistv1.ManifestChange {
+			done, err := hoistv1connect.NewManifestServiceClient(f.network.httpClient, "http://a").Apply(t.Context(),
+				&hoistv1.ApplyRequest{Prune: true, Manifest: &hoistv1.Manifest{Flags: flags}})
+			require.NoError(t, err)
+			return done.GetChanges()
+		}
+		apply([]byte(flagServingOff("used", "")), []byte(flagServingOff("unused", "")))
+		f.evaluateAsApplication("shop", "b", "used", `{}`)
+		deleted := apply()
+		require.Len(t, deleted, 1)
+		require.Equal(t, "unused", deleted[0].GetKey())
+
+		time.Sleep(49 * time.Hour) // in the fake time of the fleet
+		deleted = apply()
+		require.Len(t, deleted, 1)
+		require.Equal(t, "used", deleted[0].GetKey())
+	})
 }

@@ -112,7 +112,7 @@ func TestWarnings_RemovingFlagInUse(t *testing.T) {
 		},
 		"prune": func(f *fleet, o *hoistv1.WriteOptions) (*hoistv1.Receipt, error) {
 			done, err := hoistv1connect.NewManifestServiceClient(f.network.httpClient, "http://a").Apply(f.t.Context(),
-				&hoistv1.ApplyRequest{Force: true, Prune: true, Write: o})
+				&hoistv1.ApplyRequest{Force: true, Prune: true, PruneInUse: true, Write: o})
 			return done.GetReceipt(), err
 		},
 	} {

@@ -1,5 +1,5 @@
 # Applies the folder "flags" to production. Copy this file to .github/workflows/flags.yml, and set the three variables in env.
-# workloads.yaml has the bindings with which the job signs in.
+# workloads.yaml has the bindings with which the job signs in. In the repository's settings, allow GitHub Actions to create pull requests.
 name: flags
 on:
   pull_request:
@@ -23,7 +23,7 @@ jobs:
   flags:
     runs-on: ubuntu-latest
     timeout-minutes: 30
-    permissions: {contents: read, id-token: write, pull-requests: write}
+    permissions: {contents: write, id-token: write, pull-requests: write}
     defaults:
       run: {shell: bash}
     steps:
@@ -31,6 +31,7 @@ jobs:
       - uses: actions/checkout@v5
         with:
           ref: ${{ github.ref }}
+          fetch-depth: 2 # a pull request is checked out as a merge, whose first parent is the target branch
 
       - id: cache
         uses: actions/cache@v4
@@ -57,7 +58,7 @@ jobs:
           PULL_REQUEST: ${{ github.event.number }}
         run: |
           code=0
-          hoist diff flags -e production --prune --keep-drift --check -o markdown > "$RUNNER_TEMP/comment.md" || code=$?
+          hoist diff flags -e production --prune --keep-drift --base HEAD^ -o markdown > "$RUNNER_TEMP/comment.md" || code=$?
           if [ -s "$RUNNER_TEMP/comment.md" ]; then gh pr comment "$PULL_REQUEST" --body-file "$RUNNER_TEMP/comment.md"; fi
           [ "$code" -eq 0 ] || [ "$code" -eq 8 ] # 8: there are differences, and they can be applied
 
@@ -65,7 +66,23 @@ jobs:
         if: github.event_name == 'push'
         run: hoist apply flags -e production --prune --keep-drift --change "Flag files" --supersede --comment "$(git rev-parse HEAD)"
 
-      # With --force, all drift is a difference, including the results of rollouts.
-      - name: Check for drift
+      # One pull request, on the branch flags-drift, follows the edits that were made outside git.
+      - name: Propose the drift
         if: github.event_name == 'schedule'
-        run: hoist diff flags -e production --prune --force
+        env:
+          GH_TOKEN: ${{ github.token }}
+        run: |
+          code=0
+          hoist export -f flags -e production --existing || code=$?
+          if [ "$code" -eq 5 ]; then exit 0; fi # the files have edits that wait for approval
+          [ "$code" -eq 0 ] || exit "$code"
+          if git diff --quiet -- flags; then
+            git push origin --delete flags-drift 2> /dev/null || true # closes a pull request that is no longer needed
+            exit 0
+          fi
+          git -c user.name=hoist -c user.email=hoist@example.com commit -m "Update the flag files from production" -- flags
+          git push --force origin HEAD:refs/heads/flags-drift
+          open=$(gh pr list --head flags-drift --json number --jq '.[].number')
+          if [ -z "$open" ]; then
+            gh pr create --head flags-drift --title "Update the flag files from production" --body "These edits were made outside git."
+          fi

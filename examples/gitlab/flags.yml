@@ -1,5 +1,6 @@
 # Applies the folder "flags" to production. Copy this file to .gitlab-ci.yml, or include it there. Set the two variables and aud, and
-# add a pipeline schedule for the main branch. workloads.yaml has the bindings with which the jobs sign in.
+# add a pipeline schedule for the main branch. workloads.yaml has the bindings with which the jobs sign in. In the project's
+# job token permissions, allow git push requests.
 .hoist:
   image: golang:1.26
   timeout: 30m # also the lifetime of the ID token, which must outlast the installation
@@ -31,7 +32,7 @@ flags-review:
         # GitLab checks out the source branch. Merge the target branch into it, so that the diff shows what the merge will do.
         git fetch "$CI_REPOSITORY_URL" "refs/heads/$CI_MERGE_REQUEST_TARGET_BRANCH_NAME"
         git -c user.name=review -c user.email=review@example.com merge --no-edit FETCH_HEAD
-        hoist diff flags -e production --prune --keep-drift --check || [ $? -eq 8 ] # 8: there are differences, and they can be applied
+        hoist diff flags -e production --prune --keep-drift --base FETCH_HEAD || [ $? -eq 8 ] # 8: there are differences that can be applied
       fi
 
 flags-apply:
@@ -47,9 +48,20 @@ flags-apply:
     - git checkout --detach FETCH_HEAD
     - hoist apply flags -e production --prune --keep-drift --change "Flag files" --supersede --comment "$(git rev-parse HEAD)"
 
+# One merge request, on the branch flags-drift, follows the edits that were made outside git.
 flags-drift:
   extends: .hoist
   rules:
     - if: $CI_PIPELINE_SOURCE == "schedule" && $CI_COMMIT_BRANCH == "main"
   script:
-    - hoist diff flags -e production --prune --force # all drift is a difference, including the results of rollouts
+    - |
+      code=0
+      hoist export -f flags -e production --existing || code=$?
+      if [ "$code" -eq 5 ]; then exit 0; fi # the files have edits that wait for approval
+      [ "$code" -eq 0 ] || exit "$code"
+      if git diff --quiet -- flags; then
+        git push "$CI_REPOSITORY_URL" --delete flags-drift 2> /dev/null || true # closes a merge request that is no longer needed
+        exit 0
+      fi
+      git -c user.name=hoist -c user.email=hoist@example.com commit -m "Update the flag files from production" -- flags
+      git push --force -o merge_request.create -o merge_request.target=main "$CI_REPOSITORY_URL" HEAD:refs/heads/flags-drift

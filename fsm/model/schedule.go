@@ -66,7 +66,8 @@ type Schedule struct {
 	Levels []Level `json:"levels,omitempty"`
 	// The value that the action SET_VALUE gives to a config.
 	Value *evaluator.Value `json:"value,omitzero"`
-	// The percentage that the action SET_PERCENTAGE sets, in thousandths of a percent: 50000 is 50%.
+	// The percentage that the action SET_PERCENTAGE sets, in thousandths of a percent: 50000 is 50%. A file may write 50%
+	// instead, and must do so up to 0.1%.
 	Weight int `json:"weight,omitzero"`
 	// When the action runs, in UTC with milliseconds, such as 2030-12-01T06:00:00.000Z. With `cron`, it is the earliest time of a run.
 	Start string `json:"start,omitempty"`

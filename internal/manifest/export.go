@@ -18,16 +18,25 @@ import (
 // Export writes content as one YAML document, with flags and segments sorted by key. It omits salts and ranges that equal the defaults of a
 // first commit, so that authors edit only weights and as few users as possible change variant. Ranges that result from earlier edits are
 // kept, because they cannot be recomputed.
-func Export(c fsm.Content) ([]byte, error) {
+func Export(c fsm.Content) ([]byte, error) { return export(c, false) }
+
+// ExportShort is Export with the splits in the short form.
+func ExportShort(c fsm.Content) ([]byte, error) { return export(c, true) }
+
+func export(c fsm.Content, isShort bool) ([]byte, error) {
+	flagRecord, editFlag := func(f *evaluator.Flag) []byte { return withoutDefaults(f).Canonical() }, func(*yaml.Node) {}
+	if isShort {
+		flagRecord, editFlag = func(f *evaluator.Flag) []byte { return withoutDefaults(WithSortedWeights(f)).Canonical() }, ShortenSplits
+	}
 	flags, segments := slices.Clone(c.Flags), slices.Clone(c.Segments)
 	slices.SortFunc(flags, func(a, b *evaluator.Flag) int { return cmp.Compare(a.Key, b.Key) })
 	slices.SortFunc(segments, func(a, b *evaluator.Segment) int { return cmp.Compare(a.Key, b.Key) })
 	out := &bytes.Buffer{}
 	if err := errors.Join(
-		exportList(out, "flags", flags, func(f *evaluator.Flag) []byte { return withoutDefaults(f).Canonical() }),
-		exportList(out, "segments", segments, (*evaluator.Segment).Canonical),
-		exportList(out, "schedules", c.Schedules, (*model.Schedule).Record),
-		exportList(out, "templates", c.Templates, (*model.PlanTemplate).Record),
+		exportList(out, "flags", flags, flagRecord, editFlag),
+		exportList(out, "segments", segments, (*evaluator.Segment).Canonical, nil),
+		exportList(out, "schedules", c.Schedules, (*model.Schedule).Record, shortenLevels),
+		exportList(out, "templates", c.Templates, (*model.PlanTemplate).Record, nil),
 	); err != nil {
 		return nil, err
 	}
@@ -40,14 +49,17 @@ func Export(c fsm.Content) ([]byte, error) {
 // exportBatch is the number of objects encoded at once. As YAML nodes they need 200 times the memory of their text.
 const exportBatch = 32
 
-// exportList appends the named list, unless it is empty.
-func exportList[T any](out *bytes.Buffer, name string, objects []T, record func(T) []byte) error {
+// exportList appends the named list, unless it is empty. edit, which may be nil, modifies the node of each object.
+func exportList[T any](out *bytes.Buffer, name string, objects []T, record func(T) []byte, edit func(*yaml.Node)) error {
 	for i, batch := range slices.Collect(slices.Chunk(objects, exportBatch)) {
 		list := &yaml.Node{Kind: yaml.SequenceNode, Tag: "!!seq"}
 		for _, object := range batch {
 			n, err := nodeOf(jsontext.NewDecoder(bytes.NewReader(record(object))))
 			if err != nil {
 				return fmt.Errorf("manifest: export %s: %w", name, err)
+			}
+			if edit != nil {
+				edit(n)
 			}
 			n.Style = 0 // block style for each object
 			list.Content = append(list.Content, n)

@@ -168,6 +168,11 @@ func (p *parser) parseDocument(n *yaml.Node) bool {
 		p.addError(nodePosition(n), "", "", "manifest.shape", "expected a mapping with flags, segments, schedules and templates")
 		return true
 	}
+	if fieldValue(n, "state") != nil && fieldValue(n, "position") != nil {
+		p.addError(nodePosition(n), "", "", "manifest.shape",
+			"this is the output of a get command, not a flag file; write flag files with hoist export, or edit one flag with hoist flag edit")
+		return true
+	}
 	given := map[string]bool{}
 	for i := 0; i+1 < len(n.Content); i += 2 {
 		key, value := n.Content[i], n.Content[i+1]
@@ -280,7 +285,11 @@ const objectSchedule model.ObjectKind = "schedule"
 
 // parseSchedule decodes and adds a schedule. Each rule or default of a flag can have at most one.
 func (p *parser) parseSchedule(o parsedObject, record []byte) {
-	s, err := model.DecodeSchedule(record)
+	var s *model.Schedule
+	record, err := shortform.ExpandSchedule(record)
+	if err == nil {
+		s, err = model.DecodeSchedule(record)
+	}
 	if problems := (evaluator.Problems)(nil); errors.As(err, &problems) {
 		p.addProblems(o, SeverityError, problems)
 		return

@@ -72,7 +72,8 @@ type Options struct {
 
 // Export identifies the state of an environment from which an item was copied into its file.
 type Export struct {
-	Revision uint64
+	Revision     uint64
+	OmitsNewKeys bool // the copy lacks the targets and segment keys that the record lacks
 }
 
 // Keeps reports whether the apply writes only what the files have changed.

@@ -141,6 +141,9 @@ func (it Item) Listed(dates Dates) Dates {
 	return dates.Filter(func(key string) bool { return listings[key] != "" })
 }
 
+// WithKeysOf returns the item without the keys that another item does not list.
+func (it Item) WithKeysOf(other Item) Item { return it.WithoutKeys(other.Unlisted(it.AllKeys())) }
+
 // WithoutKeys returns the item without some keys and their dates. A list of targets that becomes empty is removed, unless its ID is one
 // of keptRules.
 func (it Item) WithoutKeys(keys Dates, keptRules ...string) Item {

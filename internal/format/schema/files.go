@@ -71,6 +71,7 @@ func Flags() File {
 	})
 	allowAlso(Property(d.Get("Split"), "weights"), Ref("Percentages"))
 	allowAlso(d.Get("Split"), Ref("Percentages"))
+	allowAlso(Property(d.Get("Level"), "weight"), &Schema{Type: "string", Pattern: shortform.PercentPattern})
 	allowAlso(d.Get("Serve"), &Schema{Type: "string"})
 
 	flag := d.Get("Flag")

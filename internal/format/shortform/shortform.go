@@ -6,6 +6,7 @@
 //	default: a, then: a                   {variant: a}
 //	split: {a: 10%, b: 90%}               split: {weights: [{variant: a, weight: 10000}, {variant: b, weight: 90000}]}
 //	weights: {a: 10%, b: 90%}             the same weights, next to by, salt or missing
+//	weight: 10%, in a schedule's level    weight: 10000
 //
 // Maps expand in sorted key order, so the result does not depend on the order in the file, which Kubernetes does not preserve.
 // Input that is not in the short form passes through unchanged, and the strict decoder reports its errors.
@@ -104,6 +105,11 @@ func (e *expander) fail(pointer, code, format string, args ...any) {
 	}
 }
 
+func (e *expander) failPercentage(pointer string, value jsontext.Value) {
+	e.fail(pointer, "decode.type",
+		"invalid percentage %.40s: expected 0%% to 100%% with a percent sign and at most three decimal places, such as 12.5%%", value)
+}
+
 func (e *expander) expandVariants(flag object) {
 	valueType, _ := decodeAs[evaluator.Type](flag["type"])
 	kind, _ := decodeAs[evaluator.Kind](flag["kind"])
@@ -179,17 +185,14 @@ func (e *expander) expandWeights(source, target string, percentages object) json
 			e.fail(pointer, "decode.type",
 				"a split with %s needs its percentages under weights, such as weights: {a: 10%%, b: 90%%}", variant)
 		case !ok:
-			e.fail(pointer, "decode.type",
-				"invalid percentage %.40s: expected 0%% to 100%% with a percent sign and at most three decimal places, such as 12.5%%",
-				value)
+			e.failPercentage(pointer, value)
 		}
 		e.sources[target+"/"+strconv.Itoa(i)] = pointer
 		weights = append(weights, evaluator.Weight{Variant: variant, Weight: weight})
 		sum, valid = sum+weight, valid && ok
 	}
 	if valid && sum != totalWeight {
-		e.fail(source, "flag.weights.sum", "the percentages add up to %s%%: expected 100%%",
-			strconv.FormatFloat(float64(sum)/1000, 'f', -1, 64))
+		e.fail(source, "flag.weights.sum", "the percentages add up to %s: expected 100%%", FormatPercent(sum))
 	}
 	return encode(weights)
 }

@@ -4,12 +4,14 @@ import (
 	"context"
 	"fmt"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/hoistflags/hoist/evaluator/message"
 	"github.com/hoistflags/hoist/fsm"
 	"github.com/hoistflags/hoist/fsm/definitions/cleanup"
 	"github.com/hoistflags/hoist/fsm/model"
+	"github.com/hoistflags/hoist/fsm/replay/itemnode"
 	hoistv1 "github.com/hoistflags/hoist/transport/api/hoist/v1"
 	"github.com/hoistflags/hoist/transport/internal/problem"
 	"github.com/hoistflags/hoist/transport/internal/usage"
@@ -57,6 +59,26 @@ func (checker *Checker) InUse(ctx context.Context, env *fsm.Environment, key, ac
 
 func (checker *Checker) findUses(ctx context.Context, env *fsm.Environment, removals []removal) findings {
 	return checkRemovals(env, removals, checker.Usage(ctx, env, usage.Query{Window: window, Flags: true, Keys: keysOf(removals)}))
+}
+
+// FlagsInUse returns by key a description of the use of those flags that applications are known to evaluate.
+func (checker *Checker) FlagsInUse(ctx context.Context, env *fsm.Environment, keys []string) map[string]string {
+	var removals []removal
+	for _, key := range keys {
+		if stored, exists := env.Flag(key); exists && !stored.Flag().Archived {
+			removals = append(removals, removal{key: key, action: "deleting it"})
+		}
+	}
+	if len(removals) == 0 {
+		return nil
+	}
+	uses := map[string]string{}
+	for _, warning := range checker.findUses(ctx, env, removals).warnings {
+		if warning.Code == problem.InUse {
+			uses[strings.TrimPrefix(warning.Object, itemnode.FlagPrefix)] = warning.Message
+		}
+	}
+	return uses
 }
 
 // checkRemovals warns about the removed flags that applications use or may use, according to their cleanup verdicts for the window. env

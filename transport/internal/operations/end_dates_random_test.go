@@ -280,7 +280,12 @@ func (w *trialWorld) export() {
 func (w *trialWorld) applyEditedFiles()    { w.applyFiles(w.randomList()) }
 func (w *trialWorld) applyUnchangedFiles() { w.applyFiles(w.files) }
 
-func (w *trialWorld) applyFiles(files trialList) {
+func (w *trialWorld) applyFiles(sent trialList) {
+	files := sent.With(w.files.Filter(func(key string) bool { // deleting a date that has passed is no edit
+		date, isSent := sent[key]
+		_, isListed := w.lists[dev][key]
+		return isSent && date == "" && !isListed && w.files[key] != "" && w.files[key] <= dateIn(0)
+	}))
 	former := w.definition(w.files).Listed(w.definition(files).Undated(w.unversionedDates()))
 	stored := w.definition(w.files).Listed(unexpired(w.removed.With(former))).With(w.lists[dev])
 	written := files.Filter(func(key string) bool {
@@ -289,8 +294,8 @@ func (w *trialWorld) applyFiles(files trialList) {
 		return isListed || former[key] == "" && (w.removed[key] == "" || !wasInFiles || declared != files[key])
 	})
 	undeclared := stored.Filter(func(key string) bool { return w.files[key] != stored[key] })
-	w.applyRecord(dev, w.definition(files).Canonical())
-	require.Empty(w.t, w.applyRecord(dev, w.definition(files).Canonical()).GetChanges(), "the second apply of %v", files)
+	w.applyRecord(dev, w.definition(sent).Canonical())
+	require.Empty(w.t, w.applyRecord(dev, w.definition(sent).Canonical()).GetChanges(), "the second apply of %v", files)
 	w.lists[dev] = unexpired(writtenOver(written, undeclared))
 	w.trackRemovedKeys()
 	w.files = files

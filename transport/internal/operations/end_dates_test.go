@@ -138,7 +138,12 @@ func TestEndDates_WarnsIfExpiredKeyReturnsWithoutDate(t *testing.T) {
 			runWithFakeClock(t, name+" "+date, func(t *testing.T, f *fixture) {
 				write(f, datedFlag(t, enddate.Dates{"acme": dateIn(1)}))
 				f.passHours(1)
-				require.Len(t, linesWith(write(f, datedFlag(t, enddate.Dates{"acme": date})), "has expired"), count)
+				warnings := write(f, datedFlag(t, enddate.Dates{"acme": date}))
+				if name == "files" && date == "" { // only the date was deleted
+					require.False(t, f.servesOn(dev, "trial", "acme"))
+					return
+				}
+				require.Len(t, linesWith(warnings, "has expired"), count)
 				require.True(t, f.servesOn(dev, "trial", "acme"))
 				require.Empty(t, linesWith(write(f, datedFlag(t, enddate.Dates{"acme": "", "globex": ""})), "has expired"))
 			})

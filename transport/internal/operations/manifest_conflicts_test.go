@@ -139,3 +139,23 @@ func TestManifestApply_KeepsDriftAndWithholdsConflicts(t *testing.T) {
 		}
 	}
 }
+
+func TestManifestApply_WithholdsTemplateThatReplacesAnother(t *testing.T) {
+	t.Parallel()
+	f := newFixture(t)
+	files := func() *hoistv1.Manifest {
+		m := manifestOfFlags(booleanFlag(t, "pay"))
+		m.Templates = manifestRecords(globalMetricTemplate("standard", false))
+		return m
+	}
+	f.mustApplyFiles(staging, &hoistv1.Manifest{Templates: manifestRecords(globalMetricTemplate("standard", true))})
+	f.apply(fsm.PutTemplate{Scope: dev, Template: f.env(staging).Templates()[0]})
+	requireLines(t, 1, f.applyKeepingDrift(files()), "conflict: template standard")
+	require.True(t, f.env(dev).Templates()[0].Default)
+
+	exported := files()
+	exported.ExportMarks = []*hoistv1.ExportMark{{Epoch: f.state().Epoch(), Tenant: dev.Tenant, Environment: dev.Environment,
+		Revision: f.env(dev).Revision(), Items: []string{"template/standard"}}}
+	requireLines(t, 0, f.applyKeepingDrift(exported), "conflict: ")
+	require.False(t, f.env(dev).Templates()[0].Default)
+}

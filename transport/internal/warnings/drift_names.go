@@ -36,13 +36,18 @@ func (n *driftNamer) describeOverwrite(it drift.Item, w drift.Write) (string, *h
 		group.Heading = fmt.Sprintf("the files do not have %s, so it is pruned with these writes", nodeText(it.Node))
 		return n.describeWrite(it, w) + "; the files do not have it, so it is pruned", group
 	}
-	values := listValues(": ", w, describeValue)
-	if w.PrecedingRule != "" {
-		values = fmt.Sprintf(" for users who match rule %s, which now precedes %s", w.PrecedingRule, listValues("", w, valueLabel))
-	}
+	values := describeUndoneValues(w)
 	group.Heading = "the files overwrite these writes to " + nodeText(it.Node)
 	group.Line += values
 	return n.describeWrite(it, w) + "; the files overwrite it" + values, group
+}
+
+// describeUndoneValues returns the end of a sentence which states that the files undo a write.
+func describeUndoneValues(w drift.Write) string {
+	if w.PrecedingRule != "" {
+		return fmt.Sprintf(" for users who match rule %s, which now precedes %s", w.PrecedingRule, listValues("", w, valueLabel))
+	}
+	return listValues(": ", w, describeValue)
 }
 
 // listValues returns a prefix and the values of a write, or "" if the write concerns its item as a whole.

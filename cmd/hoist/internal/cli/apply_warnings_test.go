@@ -25,12 +25,16 @@ func targetsOn(keys string) string {
 // commitReports applies a file with the flag "reports" as a pipeline does, and returns standard error.
 func commitReports(t *testing.T, rules, segments string) string {
 	t.Helper()
+	result := runHoist(t, "apply", writeReports(t, rules, segments), "--prune", "--keep-drift")
+	require.Zero(t, result.Code, result.Stderr)
+	return result.Stderr
+}
+
+func writeReports(t *testing.T, rules, segments string) string {
 	path := filepath.Join(t.TempDir(), "flags.yaml")
 	const format = "flags: [{key: reports, type: boolean, enabled: true, default: 'off', rules: [%s]}]\nsegments: [%s]\n"
 	require.NoError(t, os.WriteFile(path, fmt.Appendf(nil, format, rules, segments), 0o600))
-	result := runHoist(t, "apply", path, "--prune", "--keep-drift")
-	require.Zero(t, result.Code, result.Stderr)
-	return result.Stderr
+	return path
 }
 
 func TestApplyWarnings_ConcernOnlyTheCommit(t *testing.T) {
@@ -75,10 +79,11 @@ func TestApply_NewRuleOvertakesOnlyDeclaredTargets(t *testing.T) {
 
 	commitReports(t, targetsOn("globex"), "")
 	mustRun(t, "flag", "target", "reports", "off", "initech")
-	warnings := commitReports(t, freePlanOff+","+proPlanOn+","+targetsOn("globex"), "")
-	require.Contains(t, evaluate("initech", "pro"), "false")
-	require.Contains(t, evaluate("acme", "free"), "false")
-	require.Contains(t, warnings, `("trial"); the files overwrite it for users who match rule free, which now precedes the target "acme"`)
+	overtaking := writeReports(t, freePlanOff+","+proPlanOn+","+targetsOn("globex"), "")
+	mustFail(t, failure.ExitConflict, `would undo that for users who match rule free, which now precedes the target "acme"`,
+		"apply", overtaking)
+	require.Contains(t, evaluate("acme", "free"), "true")
+	mustRun(t, "export", "-f", overtaking)
 }
 
 func TestPromotion_NamesEachUndoneWrite(t *testing.T) {

@@ -103,12 +103,47 @@ func TestCIExamples_FollowMainBranch_Long(t *testing.T) {
 			require.Len(t, listOpenRequests(t), 1)
 			require.NotEqual(t, request, listOpenRequests(t))
 			nightly := ciEvent{kind: "schedule", branch: "main", commit: reverted.commit}
-			require.NotEqual(t, merge.group, run(nightly, failure.ExitDifferent).group, "a nightly run must not replace a waiting merge")
+			require.NotEqual(t, merge.group, run(nightly, 0).group, "a nightly run must not replace a waiting merge")
+			require.Empty(t, r.git(r.origin, "branch", "--list", "flags-drift"), "an export would revert the open request")
 			r.git(r.origin, "revert", "--no-edit", "HEAD", "HEAD~")
 			nightly.commit = r.git(r.origin, "rev-parse", "HEAD")
 			run(ciEvent{kind: "push", branch: "main", commit: nightly.commit}, 0)
 			require.Empty(t, listOpenRequests(t))
 			run(nightly, 0)
+
+			// The nightly run proposes drift, without the items and the user keys that the files lack.
+			mustRun(t, "env", "policy", "--protected=false")
+			mustRunLine(t, "flag create private")
+			mustRunLine(t, "flag target search on customer@example.com")
+			mustRunLine(t, "flag disable search")
+			proposed := run(nightly, 0).log + run(nightly, 0).log
+			require.Equal(t, map[string]int{"github": 1}[platform], strings.Count(proposed, "gh pr create"))
+			exported := r.git(r.origin, "diff", "main", "flags-drift")
+			require.Contains(t, exported, "enabled: false")
+			require.NotRegexp(t, "private|customer", exported)
+			mustRunLine(t, "flag enable search")
+			r.git(r.origin, "merge", "flags-drift")
+			run(ciEvent{kind: "push", branch: "main", commit: r.git(r.origin, "rev-parse", "HEAD")}, 0)
+			require.Empty(t, listOpenRequests(t), "the export neither repeats the disable nor removes the target")
+			r.git(r.origin, "checkout", "flags-drift~", "--", "flags")
+			mustRunLine(t, "flag disable search")
+			r.git(r.origin, "commit", "-m", "enable search")
+			conflicting := ciEvent{kind: "push", branch: "main", commit: r.git(r.origin, "rev-parse", "HEAD")}
+			require.Contains(t, run(conflicting, failure.ExitConflict).log, "flag search was changed")
+
+			// That conflict is not exported, and fails no review of another item.
+			conflicting.kind = "schedule"
+			require.Contains(t, run(conflicting, 0).log, "kept an edit that was not applied")
+			require.Empty(t, r.git(r.origin, "branch", "--list", "flags-drift"))
+			other := r.commitFlag("other", "checkout", "on")
+			other.kind = "review"
+			require.Contains(t, run(other, 0).log, "not caused by these edits: flag search")
+			same := r.commitFlag("other", "search", "off")
+			same.kind = "review"
+			require.Contains(t, run(same, failure.ExitFailed).log, "would undo newer writes")
+			r.git(r.origin, "checkout", "main")
+			mustRunLine(t, "flag enable search")
+			mustRun(t, "env", "policy", "--protected")
 
 			// A review shows the differences. A fork's files are only validated.
 			review := r.commitFlag("feature", "wishlist", "on")

@@ -40,7 +40,7 @@ type ciResult struct {
 }
 
 // ciRunner runs the pipelines of examples/github and examples/gitlab. It implements the keywords that they use, and rejects all others.
-// The shell and git are real. "go install" links the test binary, and "gh" prints the comment.
+// The shell and git are real. "go install" links the test binary, and "gh" prints the comment or the new pull request.
 type ciRunner struct {
 	t        *testing.T
 	issuer   *issuertest.Issuer
@@ -56,7 +56,8 @@ func newCIRunner(t *testing.T) *ciRunner {
 	require.NoError(t, err)
 	for name, script := range map[string]string{
 		"go": `echo "go $*" && mkdir -p "$GOBIN" && ln -s '` + self + `' "$GOBIN/hoist"`,
-		"gh": `echo "gh $1 $2 $3" && test -n "$GH_TOKEN" && cat "$5"`,
+		"gh": `test -n "$GH_TOKEN" && case $2 in list) cat "$0.open" 2> /dev/null || true ;; create) echo "gh $*" | tee "$0.open" ;;
+			*) echo "gh $1 $2 $3" && cat "$5" ;; esac`,
 	} {
 		require.NoError(t, os.WriteFile(filepath.Join(r.tools, name), []byte("#!/bin/sh\n"+script+"\n"), 0o700))
 	}
@@ -66,6 +67,7 @@ func newCIRunner(t *testing.T) *ciRunner {
 	}
 	require.NoError(t, os.Symlink(git, filepath.Join(r.tools, "git")))
 	r.git(r.origin, "init", "--initial-branch", "main")
+	r.git(r.origin, "config", "receive.advertisePushOptions", "true")
 	return r
 }
 

@@ -51,7 +51,7 @@ func TestDiffAndExport_NameRequestThatHoldsDifference(t *testing.T) {
 	id := changeIDPattern.FindStringSubmatch(mustRunLine(t, "apply --keep-drift --change Files "+file))[1]
 	got := mustFail(t, failure.ExitDifferent, "edits of flag a are already in change request "+id, "diff", file, "--force")
 	require.NotContains(t, got.Stderr, "would make")
-	require.Contains(t, mustRunLine(t, "export -f "+filepath.Dir(file)), "wait in change request "+id)
+	mustFail(t, failure.ExitConflict, "already in change request "+id, "export", "-f", filepath.Dir(file))
 }
 
 func TestApply_NamesRejectionOfRepeatedEdit(t *testing.T) {

@@ -31,11 +31,11 @@ func TestExport_UpdatesFolderInPlace(t *testing.T) {
 	require.Equal(t, original, read(flags))
 	mustRun(t, "flag", "set", "new-checkout", "--description", "Edited")
 	require.Equal(t, flags+"\n", mustRun(t, "export", "-f", folder))
-	require.Equal(t, strings.Replace(original, "The one-page checkout", "Edited", 1), read(flags))
+	require.Equal(t, strings.Replace(original, "The one-page checkout", "Edited", 1), strings.Split(read(flags), "# hoist: exported")[0])
 
 	// The example has other definitions of some items, lacks others, and adds new ones.
 	mustRun(t, "apply", shopExampleDir, "--prune")
-	require.Contains(t, hoisttest.Run(t, "export", "-f", folder).Stderr, "removed flag button-color")
+	require.Contains(t, hoisttest.Run(t, "export", "-f", folder, "--force").Stderr, "removed flag button-color")
 	require.Contains(t, mustRun(t, "validate", folder), "all valid")
 	require.Empty(t, mustRun(t, "diff", folder, "--prune"))
 	require.Contains(t, read(segments), "# A segment is a named audience")

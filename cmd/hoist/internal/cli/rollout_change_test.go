@@ -16,11 +16,11 @@ func TestDiff_CheckFailsOnlyIfAnApplyWould(t *testing.T) {
 	startDevServer(t)
 	mustRun(t, "apply", writeSearchFile(t, `"off"`))
 	edited := writeSearchFile(t, `{split: {"on": 40%, "off": 60%}}`)
-	require.Equal(t, 8, runHoist(t, "diff", edited, "--check").Code)
+	require.Equal(t, 8, runHoist(t, "diff", edited).Code)
 
 	outputOf(t, "rollout start search --no-analysis")
-	require.Equal(t, 8, runHoist(t, "diff", edited).Code)
-	result := runHoist(t, "diff", edited, "--check", "-o", "markdown")
+	require.Equal(t, 8, runHoist(t, "diff", edited, "--check=false").Code)
+	result := runHoist(t, "diff", edited, "-o", "markdown")
 	require.Equal(t, 5, result.Code)
 	require.Regexp(t, "^### .*\n\n\\*\\*Applying these files would fail.*\n\n```text\n.* controls its default", result.Stdout)
 }

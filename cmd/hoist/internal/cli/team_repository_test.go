@@ -49,7 +49,7 @@ func TestManual_PipelineWorksInTeamRepository_Long(t *testing.T) {
 	require.NoError(t, os.WriteFile(filepath.Join(bin, "gh"), []byte("#!/bin/sh\ncat comment.md\n"), 0o700))
 	require.NoError(t, os.WriteFile(filepath.Join(bin, "git"), []byte("#!/bin/sh\necho 42\n"), 0o700))
 	hoisttest.Setenv(t, "RUNNER_TEMP", repository)
-	const review, apply, drift = "Comment with the differences", "Request the changes", "Check for drift"
+	const review, apply, drift = "Comment with the differences", "Request the changes", "Propose the drift"
 	runJob := func(name string, want int) string {
 		t.Helper()
 		require.Contains(t, steps[name], "hoist ")
@@ -81,7 +81,7 @@ func TestManual_PipelineWorksInTeamRepository_Long(t *testing.T) {
 	runJob(drift, 0)
 	runJob(review, 0)
 	mustRun(t, "flag", "disable", "rank", "-e", "production")
-	runJob(drift, failure.ExitDifferent)
+	require.Contains(t, runJob(drift, 0), "flags/search.yaml")
 }
 
 func TestValidate_AllowsExternalReferences(t *testing.T) {

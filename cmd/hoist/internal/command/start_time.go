@@ -40,3 +40,6 @@ func (s *startTime) String() string { return string(*s) }
 
 // Type implements pflag.Value.
 func (*startTime) Type() string { return "time" }
+
+// HasStartTime reports whether --start-at defers the write.
+func (w *Writing) HasStartTime() bool { return w.startAt != "" && w.startAt != noStartTime }

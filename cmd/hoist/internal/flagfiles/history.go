@@ -80,13 +80,30 @@ func (h *History) Read(ctx context.Context, a *command.App, c Commit) (*Loaded, 
 	return l, nil
 }
 
+// ReadCommit reads the files of a folder as they were at a commit. It returns nil if the commit has no such folder.
+func ReadCommit(ctx context.Context, a *command.App, s Source, commit string) (*Loaded, error) {
+	h, err := OpenHistory(ctx, s)
+	if err != nil {
+		return nil, err
+	}
+	defer h.Close() //nolint:errcheck // a leftover temporary folder is harmless
+	id, err := h.git(ctx, nil, "rev-parse", "--verify", "--end-of-options", commit+"^{commit}")
+	if err != nil {
+		return nil, failure.New("git fetch, or another commit", "commit %q not found", commit)
+	}
+	if files, err := h.git(ctx, nil, "ls-tree", id, "."); err != nil || files == "" {
+		return nil, err
+	}
+	return h.Read(ctx, a, Commit{ID: id})
+}
+
 func (h *History) git(ctx context.Context, variables []string, args ...string) (string, error) {
 	var stderr strings.Builder
 	git := exec.CommandContext(ctx, "git", append([]string{"-C", h.source.Path}, args...)...)
 	git.Env, git.Stderr = append(os.Environ(), variables...), &stderr
 	out, err := git.Output()
 	if err != nil {
-		return "", failure.New("a folder of a git repository, with git installed", "--history of %s: %s", h.source.Path,
+		return "", failure.New("a folder of a git repository, with git installed", "cannot read the history of %s: %s", h.source.Path,
 			cmp.Or(strings.TrimSpace(stderr.String()), err.Error()))
 	}
 	return strings.TrimSuffix(string(out), "\n"), nil

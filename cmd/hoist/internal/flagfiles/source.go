@@ -68,9 +68,10 @@ func (s *Source) AddFileFlags(c *cobra.Command) {
 type Loaded struct {
 	Content  fsm.Content
 	Findings manifest.Findings
-	skipped  []string // objects, or whole files, that have errors and are not in Content
-	Summary  string   // human-readable counts of the objects
-	Partial  bool     // a single file of a tree was read without the rest, so references to other files cannot be checked
+	skipped  []string          // objects, or whole files, that have errors and are not in Content
+	Summary  string            // human-readable counts of the objects
+	Partial  bool              // a single file of a tree was read without the rest, so references to other files cannot be checked
+	sources  []manifest.Source // of hoist's own format
 	// locate returns a finding with the position of an object or of one of its fields. The line is 0 if it is unknown.
 	locate func(kind model.ObjectKind, key, field string) manifest.Finding
 }
@@ -114,8 +115,11 @@ func Load(a *command.App, s *Source) (*Loaded, error) {
 	}
 	PrintFindings(a, slices.DeleteFunc(slices.Clone(l.Findings), isObjectLint))
 	if n := l.Findings.Errors(); n > 0 && !s.SkipInvalid {
-		return nil, failure.New("correct the lines named above, or skip them with --skip-invalid",
-			"%s in %s; nothing was applied", message.Counted(n, "error"), s.Path)
+		try := "correct the lines named above"
+		if len(Definitions(l.Content)) > 0 {
+			try += ", or skip them with --skip-invalid"
+		}
+		return nil, failure.New(try, "%s in %s; nothing was applied", message.Counted(n, "error"), s.Path)
 	}
 	if len(l.skipped) > 0 {
 		a.Notef("skipped %d: %s", len(l.skipped), strings.Join(l.skipped, ", "))
@@ -224,7 +228,7 @@ func ParseNative(tree fs.FS, root, folder string) (*Loaded, error) {
 
 // ParseSources parses files in hoist's own format.
 func ParseSources(sources ...manifest.Source) *Loaded {
-	l := &Loaded{locate: func(kind model.ObjectKind, key, field string) manifest.Finding {
+	l := &Loaded{sources: sources, locate: func(kind model.ObjectKind, key, field string) manifest.Finding {
 		return manifest.FindingAt(kind, key, field, sources...)
 	}}
 	l.Content, l.Findings = manifest.Parse(sources...)

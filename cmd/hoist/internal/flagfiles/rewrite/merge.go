@@ -4,12 +4,11 @@ package rewrite
 
 import (
 	"slices"
-	"strconv"
 	"strings"
 
 	"go.yaml.in/yaml/v4"
 
-	"github.com/hoistflags/hoist/internal/explain/sentence"
+	"github.com/hoistflags/hoist/internal/manifest"
 )
 
 // mergeNode edits written, which means the same as before, so that it means the same as after. path holds the field names that lead to the
@@ -148,15 +147,15 @@ func inFormOf(path string, written, n *yaml.Node) *yaml.Node {
 		if len(n.Content) > 2 && isPercentages(written) { // the weights move below a field of their own, and stay percentages
 			n = cloneNode(n)
 			weights := field(n, "weights")
-			*weights = *listAsMapping(weights, "variant", "weight", percentage)
+			*weights = *listAsMapping(weights, "variant", "weight", manifest.PercentageNode)
 		} else if isPercentages(written) {
-			if short := listAsMapping(n.Content[1], "variant", "weight", percentage); short.Kind == yaml.MappingNode {
+			if short := listAsMapping(n.Content[1], "variant", "weight", manifest.PercentageNode); short.Kind == yaml.MappingNode {
 				return short
 			}
 		}
 	case "flags/default/split/weights", "flags/rules/then/split/weights":
 		if isPercentages(written) {
-			return listAsMapping(n, "variant", "weight", percentage)
+			return listAsMapping(n, "variant", "weight", manifest.PercentageNode)
 		}
 	}
 	return n
@@ -177,10 +176,4 @@ func listAsMapping(list *yaml.Node, keyField, valueField string, convert func(*y
 
 func isPercentages(n *yaml.Node) bool {
 	return n.Kind == yaml.MappingNode && len(n.Content) > 0 && strings.HasSuffix(n.Content[1].Value, "%")
-}
-
-// percentage converts a weight, in thousandths of a percent, to a string such as 12.5%.
-func percentage(weight *yaml.Node) *yaml.Node {
-	thousandths, _ := strconv.ParseFloat(weight.Value, 64) // an export has only numbers here
-	return &yaml.Node{Kind: yaml.ScalarNode, Tag: "!!str", Value: sentence.PercentCell(thousandths / 1000)}
 }

@@ -84,10 +84,13 @@ func editFile(source manifest.Source, defined, additions []item, wanted map[stri
 			return nil, err
 		}
 		mergeItem := func(n *yaml.Node) {
-			isShort := it.list == "flags" && hasOnlyShortResults(n)
+			hadPlainVariants, hadLongSplit := it.list == "flags" && hasOnlyShortResults(n), slices.ContainsFunc(resultsOf(n), isLongSplit)
 			f.mergeNode(it.list, n, before, after)
-			if isShort {
-				shortenResults(n)
+			if hadPlainVariants {
+				shortenVariants(n)
+			}
+			if !hadLongSplit {
+				manifest.ShortenSplits(n)
 			}
 		}
 		if err := f.update(written, mergeItem); err != nil {
@@ -99,6 +102,7 @@ func editFile(source manifest.Source, defined, additions []item, wanted map[stri
 		if err != nil {
 			return nil, err
 		}
+		manifest.ShortenSplits(n)
 		f.add(it.list, n)
 	}
 	data, err := f.encode()
@@ -207,7 +211,7 @@ func withSortedWeights(serve evaluator.Serve) evaluator.Serve {
 	return serve
 }
 
-// export returns the item as "hoist export" prints it.
+// export returns the item with its splits in the long form.
 func (it item) export() (*yaml.Node, error) {
 	data, err := manifest.Export(it.content)
 	if err != nil {
@@ -234,28 +238,22 @@ func resultsOf(flag *yaml.Node) []*yaml.Node {
 // hasOnlyShortResults reports whether a flag has results, and writes each as a plain variant or as percentages.
 func hasOnlyShortResults(flag *yaml.Node) bool {
 	isLong := func(result *yaml.Node) bool {
-		split := field(result, "split")
-		return result.Kind != yaml.ScalarNode && (split == nil || !isPercentages(cmp.Or(field(split, "weights"), split)))
+		return result.Kind != yaml.ScalarNode && (field(result, "split") == nil || isLongSplit(result))
 	}
 	results := resultsOf(flag)
 	return len(results) > 0 && !slices.ContainsFunc(results, isLong)
 }
 
-// shortenResults converts the results that a merge has added to a flag to the short form.
-func shortenResults(flag *yaml.Node) {
+func isLongSplit(result *yaml.Node) bool {
+	split := field(result, "split")
+	return split != nil && !isPercentages(cmp.Or(field(split, "weights"), split))
+}
+
+// shortenVariants converts the single variants that a merge has added to a flag to the short form.
+func shortenVariants(flag *yaml.Node) {
 	for _, result := range resultsOf(flag) {
 		if variant := field(result, "variant"); variant != nil && len(result.Content) == 2 {
 			replaceNode(result, variant)
-		} else if split := field(result, "split"); split != nil {
-			weights := field(split, "weights")
-			// The short form sorts the variants. Without ranges, another order would assign other users.
-			if weights != nil && weights.Kind == yaml.SequenceNode && (field(split, "ranges") != nil || isSortedByVariant(weights)) {
-				*weights = *listAsMapping(weights, "variant", "weight", percentage)
-			}
 		}
 	}
-}
-
-func isSortedByVariant(weights *yaml.Node) bool {
-	return slices.IsSortedFunc(weights.Content, func(a, b *yaml.Node) int { return cmp.Compare(identity(a), identity(b)) })
 }

@@ -86,7 +86,7 @@ func TestFiles_ChangesOnlyWhatDiffers(t *testing.T) {
 	for name, pairs := range map[string][]string{
 		"option":         {"true # since", "false # since"},
 		"variant served": {`"off" # fallback`, `"on" # fallback`},
-		"new split":      {`"off" # fallback`, `{split: {weights: {"on": 100%}}} # fallback`},
+		"new split":      {`"off" # fallback`, `{split: {"on": 100%}} # fallback`},
 		"weights":        {`10%, "off": 90%`, `12.5%, "off": 87.5%`},
 		"values":         {"team, pro", "team, pro, free"},
 		"new field":      {"# fallback\n", "# fallback\n    owner: shop\n"},
@@ -176,7 +176,7 @@ templates:
   - key: slow
     plan: {analysis: none, generate: {list: [10, 100], hold: 1h}}
 `
-	want := strings.NewReplacer("10000", "20000", "[10,", "[20,").Replace(text)
+	want := strings.NewReplacer("10000", "20%", "[10,", "[20,").Replace(text)
 	got, err := rewriteFile("flags.yaml", text, stored(t, want))
 	require.NoError(t, err)
 	require.Equal(t, want, got)

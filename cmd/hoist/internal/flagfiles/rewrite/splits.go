@@ -9,6 +9,7 @@ import (
 	"github.com/hoistflags/hoist/evaluator"
 	"github.com/hoistflags/hoist/fsm/definitions/splits"
 	"github.com/hoistflags/hoist/fsm/model"
+	"github.com/hoistflags/hoist/internal/manifest"
 )
 
 // splitsOf returns the splits of a flag by rollout target.
@@ -81,6 +82,8 @@ func (it item) asUpdateOf(written item) item {
 		serve.Split = new(*stored)
 		if old != nil {
 			serve.Split.Weights = weightsInOrderOf(withSortedWeights(serve).Split.Weights, old.Weights)
+		} else {
+			serve.Split.Weights = model.ServeAt(manifest.WithSortedWeights(f), target).Split.Weights
 		}
 		isListed := old != nil && slices.Equal(old.Ranges, stored.Ranges)
 		if !isListed && slices.Equal(joinRanges(evaluator.Reallocate(nil, serve.Split.Weights)), joinRanges(stored.Ranges)) {

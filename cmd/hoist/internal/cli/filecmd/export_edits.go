@@ -1,0 +1,108 @@
+package filecmd
+
+import (
+	"context"
+	"maps"
+	"slices"
+	"strings"
+
+	"connectrpc.com/connect"
+
+	"github.com/hoistflags/hoist/cmd/hoist/internal/command"
+	"github.com/hoistflags/hoist/cmd/hoist/internal/failure"
+	"github.com/hoistflags/hoist/cmd/hoist/internal/flagfiles"
+	"github.com/hoistflags/hoist/evaluator"
+	"github.com/hoistflags/hoist/fsm"
+	"github.com/hoistflags/hoist/fsm/model"
+	"github.com/hoistflags/hoist/fsm/replay/drift"
+	"github.com/hoistflags/hoist/fsm/replay/enddate"
+	hoistv1 "github.com/hoistflags/hoist/transport/api/hoist/v1"
+)
+
+// This file keeps an export from destroying the edits in flag files that the environment does not have.
+
+// withheldEdits has by node the warnings about the items that an apply of the files leaves out.
+type withheldEdits map[string][]string
+
+// checkApplied returns an error if an apply of the files would still write something. It returns the edits that an apply leaves out.
+func (e nativeExport) checkApplied(ctx context.Context, l *flagfiles.Loaded) (withheldEdits, error) {
+	if e.isForced {
+		return nil, nil
+	}
+	unapplied := &failure.Error{Code: failure.ExitConflict,
+		Message: "the files have edits that have not been applied, and the export would remove them; nothing was written",
+		Try:     "apply them, or update your checkout, and export again; or discard them with --force"}
+	// As a pipeline, so that a hotfix from other files does not look like an edit of these.
+	diff, err := flagfiles.Diff(ctx, e.node, &hoistv1.DiffRequest{Environment: e.node.Environment, Manifest: l.Manifest(), KeepDrift: true})
+	if code := connect.CodeOf(err); code == connect.CodeInvalidArgument || code == connect.CodeAborted {
+		e.app.Notef("an apply would fail: %s", failure.From(err).Message)
+		return nil, unapplied
+	} else if err != nil {
+		return nil, err
+	}
+	if len(diff.GetChanges()) > 0 {
+		for _, c := range diff.GetChanges() {
+			e.app.Notef("%s %s %s", flagfiles.ChangeSigns[c.GetAction()], c.GetObject(),
+				strings.TrimSuffix(c.GetKey()+": "+strings.Join(c.GetLines(), "; "), ": "))
+		}
+		for _, text := range flagfiles.Warnings(diff.GetWarnings(), "pending") {
+			e.app.Notef("%s", text)
+		}
+		return nil, unapplied
+	}
+	withheld := withheldEdits{}
+	for _, w := range diff.GetWarnings() {
+		if drift.IsWithheld(w.GetKind()) {
+			withheld[w.GetItem()] = append(withheld[w.GetItem()], w.GetMessage())
+		}
+	}
+	for _, s := range l.Content.Schedules { // a schedule is withheld with its flag
+		if node := drift.ScheduleNode(s.Flag, s.Rule); withheld["flag/"+s.Flag] != nil && withheld[node] == nil {
+			withheld[node] = []string{}
+		}
+	}
+	return withheld, nil
+}
+
+// note prints what the export has done with each edit, such as "replaced".
+func (w withheldEdits) note(a *command.App, action string) {
+	for _, node := range slices.Sorted(maps.Keys(w)) {
+		for _, text := range w[node] {
+			a.Notef("%s an edit that was not applied: %s", action, text)
+		}
+	}
+}
+
+// limitToExisting returns the exported items that the files have, without the keys that the files lack. Withheld items stay as they are in
+// the files. others has the flags and segments that the files lack.
+func limitToExisting(exported, files fsm.Content, withheld withheldEdits) (own, others fsm.Content) {
+	own.Flags, others.Flags = pickExisting(exported.Flags, files.Flags, withheld, func(f *evaluator.Flag) string { return "flag/" + f.Key })
+	own.Segments, others.Segments = pickExisting(exported.Segments, files.Segments, withheld,
+		func(s *evaluator.Segment) string { return "segment/" + s.Key })
+	own.Schedules, _ = pickExisting(exported.Schedules, files.Schedules, withheld,
+		func(s *model.Schedule) string { return drift.ScheduleNode(s.Flag, s.Rule) })
+	own.Templates, _ = pickExisting(exported.Templates, files.Templates, withheld,
+		func(t *model.PlanTemplate) string { return "template/" + t.Key })
+	return own, others
+}
+
+func pickExisting[T any](exported, files []*T, withheld withheldEdits, nodeOf func(*T) string) (own, others []*T) {
+	inFiles := map[string]*T{}
+	for _, definition := range files {
+		if inFiles[nodeOf(definition)] = definition; withheld[nodeOf(definition)] != nil {
+			own = append(own, definition)
+		}
+	}
+	for _, definition := range exported {
+		switch old, item := inFiles[nodeOf(definition)], enddate.Of(definition); {
+		case old == nil:
+			others = append(others, definition)
+		case withheld[nodeOf(definition)] != nil:
+		case item.ListsKeys():
+			own = append(own, enddate.Definition[T](item.WithKeysOf(enddate.Of(old))))
+		default:
+			own = append(own, definition)
+		}
+	}
+	return own, others
+}

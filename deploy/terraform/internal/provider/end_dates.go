@@ -120,7 +120,7 @@ func hideEndDates[T any](
 
 // keepExpiries returns a planned definition without the ended keys that the plan does not change, and with a removal for each date that
 // the plan no longer declares. It may modify planned.
-func (w *write) keepExpiries(planned, prior enddate.Item) enddate.Item {
+func (w *write) keepExpiries(planned, prior enddate.Item) (enddate.Item, error) {
 	ended := w.current.ended
 	for key := range ended {
 		if planned.Dates().At(key) != 0 && planned.Dates().At(key) == prior.Dates().At(key) {
@@ -130,12 +130,12 @@ func (w *write) keepExpiries(planned, prior enddate.Item) enddate.Item {
 	kept := planned.Unedited(prior, ended)
 	for _, key := range planned.Undated(prior.Dates()).Keys() {
 		if ended[key] != "" {
-			w.warnings = append(w.warnings, fmt.Sprintf("/until: %q has expired, and deleting its date adds it again without an end; "+
-				"if that is not intended, remove the key too", key))
+			return planned, &rejection{fmt.Sprintf("%q has expired", key),
+				`Deleting only its date would add it again without an end. Remove the key too, or give it the date "none".`}
 		}
 	}
 	dates := planned.Dates().Replacing(prior.Listed(prior.Dates())).Filter(func(key string) bool { return kept[key] == "" })
-	return setDates(planned.WithoutKeys(kept), dates)
+	return setDates(planned.WithoutKeys(kept), dates), nil
 }
 
 // isStored reports whether a put would leave the stored definition unchanged, so that it needs neither a write nor an approval. A plan

@@ -53,7 +53,8 @@ locals {
 
 	const passed = `, initech = "2020-01-01T00:00:00Z"`
 	w.replaceInConfig(passed, "/* cleaned up */")
-	require.Equal(t, 2, strings.Count(fmt.Sprint(w.plan().warnings), `"initech" has expired`))
+	require.Equal(t, 2, strings.Count(fmt.Sprint(w.requireApplyFails().errors), "Deleting only its date"))
+	require.Zero(t, count("initech"))
 	w.replaceInConfig("/* cleaned up */", passed)
 
 	w.replaceInConfig(`acme = "2999-01-01T01:00:00+01:00"`, `hooli = "none"`, "2020-", "2997-")

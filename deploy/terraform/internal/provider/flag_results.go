@@ -1,9 +1,11 @@
 // A completed rollout, a shipped experiment and a permanent schedule write their result into the flag. The configuration cannot know
 // the result in advance, so it is not drift: a refresh hides it, and an update keeps it until the configuration changes the same part.
+// A disable, a cut and a revert count as results too, because correcting them would repeat an incident.
 
 package provider
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"maps"
@@ -12,9 +14,11 @@ import (
 	"strings"
 
 	"github.com/hoistflags/hoist/evaluator"
+	"github.com/hoistflags/hoist/fsm"
 	"github.com/hoistflags/hoist/fsm/definitions/merge"
 	"github.com/hoistflags/hoist/fsm/model"
 	"github.com/hoistflags/hoist/fsm/replay/enddate"
+	"github.com/hoistflags/hoist/fsm/replay/flagrule"
 )
 
 // resultVerbs maps the verbs of the versions that are results to their sources.
@@ -25,7 +29,34 @@ var resultVerbs = map[string]string{
 	"schedule.move": "A schedule",
 }
 
-// result is a value that was written automatically into one part of a flag.
+// revertVerbs are the verbs of the versions that restore an earlier one.
+var revertVerbs = []string{"guard.revert", "flag.restore", "environment.revert", "promotion.rollback"}
+
+// revertibleFields are the lists that count as one part each if a revert has written them.
+var revertibleFields = []string{"prerequisites", "rules", "variants"}
+
+// ruleSwitch precedes the ID of a rule in the part that holds whether the rule is disabled.
+const ruleSwitch = "disabled of rule:"
+
+// sourceOfResult names the write because of which a stored part differs from the declared one. It returns "" for drift.
+func sourceOfResult(declared, stored *evaluator.Flag, part, verb string) string {
+	switch {
+	case slices.Contains(revertVerbs, verb):
+		return "A revert"
+	case slices.Contains(revertibleFields, part):
+		return ""
+	case resultVerbs[verb] != "":
+		return resultVerbs[verb]
+	case part == model.TargetEnabled && !stored.Enabled, strings.HasPrefix(part, ruleSwitch) && partText(stored, part) == "true":
+		return "A disable"
+	}
+	if before := declared.WithRanges(stored); flagrule.OnlyMovesUsersOff(fsm.StateVersion, before, withPart(before, stored, part), nil) {
+		return "A cut"
+	}
+	return ""
+}
+
+// result is a value in one part of a flag that Terraform keeps.
 type result struct {
 	Source string `json:"source"`
 	Value  string `json:"value"` // see partText
@@ -35,18 +66,18 @@ func (r result) describe(part string) string {
 	return fmt.Sprintf("%s set %s to %.200s", r.Source, part, r.Value)
 }
 
-// servingParts returns the default and the rules of a flag, as model.ServeAt names them.
+// servingParts returns the default and the results of the rules, as model.ServeAt names them, and the switches of the rules.
 func servingParts(f *evaluator.Flag) []string {
 	parts := []string{model.TargetDefault}
 	for _, rule := range f.Rules {
-		parts = append(parts, model.TargetRule+rule.ID)
+		parts = append(parts, model.TargetRule+rule.ID, ruleSwitch+rule.ID)
 	}
 	return parts
 }
 
 func attributeOfPart(part string, flag document) string {
 	switch {
-	case strings.HasPrefix(part, model.TargetRule):
+	case strings.HasPrefix(part, model.TargetRule), strings.HasPrefix(part, ruleSwitch):
 		return "rules"
 	case part == model.TargetDefault && flag["value"] != nil:
 		return "value"
@@ -57,7 +88,11 @@ func attributeOfPart(part string, flag document) string {
 // partText returns a comparable encoding of one part of a flag, or "" if the flag lacks that part.
 func partText(f *evaluator.Flag, part string) string {
 	serve := model.ServeAt(f, part)
-	switch {
+	switch at := ruleOfSwitch(f, part); {
+	case at >= 0:
+		return strconv.FormatBool(f.Rules[at].Disabled)
+	case slices.Contains(revertibleFields, part):
+		return cmp.Or(string(flagDocument(f)[part]), "[]")
 	case part == model.TargetEnabled:
 		return strconv.FormatBool(f.Enabled)
 	case part == model.TargetDefault && f.Value != nil:
@@ -70,6 +105,11 @@ func partText(f *evaluator.Flag, part string) string {
 	return string(flagDocument(&evaluator.Flag{Default: serve})["default"])
 }
 
+// ruleOfSwitch returns the index of the rule whose switch is the part, or -1.
+func ruleOfSwitch(f *evaluator.Flag, part string) int {
+	return slices.IndexFunc(f.Rules, func(r evaluator.Rule) bool { return ruleSwitch+r.ID == part })
+}
+
 // samePart reports whether writing f over old would leave a part unchanged.
 func samePart(f, old *evaluator.Flag, part string) bool {
 	return partText(inheritBuckets(f, old), part) == partText(old, part)
@@ -78,7 +118,16 @@ func samePart(f, old *evaluator.Flag, part string) bool {
 // withPart returns a copy of f with one part taken from another flag, which must have it.
 func withPart(f, from *evaluator.Flag, part string) *evaluator.Flag {
 	out := *f
-	switch {
+	switch at := ruleOfSwitch(f, part); {
+	case at >= 0:
+		out.Rules = slices.Clone(f.Rules)
+		out.Rules[at].Disabled = from.Rules[ruleOfSwitch(from, part)].Disabled
+	case part == "prerequisites":
+		out.Prerequisites = from.Prerequisites
+	case part == "rules":
+		out.Rules = slices.Clone(from.Rules)
+	case part == "variants":
+		out.Variants = from.Variants
 	case part == model.TargetEnabled:
 		out.Enabled = from.Enabled
 	case part == model.TargetDefault && from.Value != nil:
@@ -98,17 +147,17 @@ func hideResults(ctx context.Context, a *api, declared document, s *snapshot) er
 	if err != nil || old.Type != stored.Type || (old.Value == nil) != (stored.Value == nil) {
 		return nil
 	}
-	differing := slices.DeleteFunc(append(servingParts(stored), model.TargetEnabled), func(part string) bool {
+	differing := slices.DeleteFunc(slices.Concat(servingParts(stored), revertibleFields, []string{model.TargetEnabled}), func(part string) bool {
 		return partText(old, part) == "" || partText(stored, part) == "" || samePart(old, stored, part)
 	})
-	verbs, err := findWriters(ctx, a, declared, s, differing)
+	verbs, err := findWriters(ctx, a, declared, old, s, slices.Clone(differing))
 	if err != nil {
 		return err
 	}
 	shown := stored
 	s.Results = map[string]result{}
-	for part, verb := range verbs {
-		if source, ok := resultVerbs[verb]; ok {
+	for _, part := range differing { // the parts of single rules precede the list, which is a result only if they do not explain it
+		if source := sourceOfResult(old, stored, part, verbs[part]); source != "" && !samePart(old, shown, part) {
 			s.Results[part] = result{source, partText(stored, part)}
 			shown = withPart(shown, old, part)
 		}
@@ -122,8 +171,11 @@ func hideResults(ctx context.Context, a *api, declared document, s *snapshot) er
 	return nil
 }
 
-// findWriters returns, for each part, the verb of the version that gave it its stored value.
-func findWriters(ctx context.Context, a *api, declared document, s *snapshot, parts []string) (map[string]string, error) {
+// findWriters returns, for each part, the verb of the version that gave it its stored value. It omits a list unless that version has
+// replaced the one in old, because the list would otherwise hide drift too.
+func findWriters(
+	ctx context.Context, a *api, declared document, old *evaluator.Flag, s *snapshot, parts []string,
+) (map[string]string, error) {
 	verbs := map[string]string{}
 	if len(parts) == 0 {
 		return verbs, nil
@@ -132,7 +184,13 @@ func findWriters(ctx context.Context, a *api, declared document, s *snapshot, pa
 		if flag == nil {
 			return false
 		}
-		parts = slices.DeleteFunc(parts, func(part string) bool { return partText(flag, part) != partText(s.flag.stored, part) })
+		parts = slices.DeleteFunc(parts, func(part string) bool {
+			isReplaced := partText(flag, part) != partText(s.flag.stored, part)
+			if isReplaced && slices.Contains(revertibleFields, part) && !samePart(old, flag, part) {
+				delete(verbs, part)
+			}
+			return isReplaced
+		})
 		for _, part := range parts {
 			verbs[part] = verb
 		}
@@ -147,7 +205,7 @@ func keepResults(planned *evaluator.Flag, w *write) (*evaluator.Flag, error) {
 		return nil, err
 	}
 	stored := w.current.flag.stored
-	for _, part := range slices.Sorted(maps.Keys(w.current.Results)) {
+	for _, part := range slices.Backward(slices.Sorted(maps.Keys(w.current.Results))) { // the list of rules precedes their parts
 		switch found := w.current.Results[part]; {
 		case samePart(planned, stored, part):
 		case samePart(planned, prior, part):
@@ -167,5 +225,6 @@ func keepResults(planned *evaluator.Flag, w *write) (*evaluator.Flag, error) {
 				fmt.Sprintf("/%s: %s, and this change overwrites that", attributeOfPart(part, w.planned), found.describe(part)))
 		}
 	}
-	return w.keepExpiries(enddate.Of(planned), enddate.Of(prior)).Flag, nil
+	kept, err := w.keepExpiries(enddate.Of(planned), enddate.Of(prior))
+	return kept.Flag, err
 }

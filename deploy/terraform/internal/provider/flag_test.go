@@ -90,7 +90,7 @@ resource "hoist_flag" "beta" {
 	require.Empty(t, w.plan().changes)
 
 	w.runCLI("flag", "rule", "disable", "beta", "all")
-	require.Len(t, w.plan().changes, 1)
+	require.Contains(t, w.plan().warnings["hoist_flag.beta"], "A disable set")
 }
 
 func TestFlag_KeepsKill(t *testing.T) {
@@ -199,4 +199,43 @@ resource "hoist_flag" "x" {
 	approve(w.requireApplyFails())
 	require.NotEqual(t, "update", w.plan().changes["hoist_flag.x"])
 	require.Contains(t, w.callAPI("FlagService/Get", `{"environment":"production","key":"banner"}`), `"default":{"variant":"on"}`)
+}
+
+func TestFlag_KeepsDisablesCutsAndReverts(t *testing.T) {
+	w := newWorkspace(t)
+	w.writeConfig(`
+resource "hoist_flag" "pay" {
+  environment = "dev"
+  key         = "pay"
+  type        = "boolean"
+  description = "first"
+  enabled     = true
+  rules       = jsonencode([{ id = "staff", if = [{ attribute = "staff", operator = "exists" }], then = "on" }])
+  default     = jsonencode({ split = { on = "25%", off = "75%" } })
+}`)
+	w.apply()
+	w.runCLI("flag", "set", "pay", "--split", "on=60%")
+	require.Equal(t, map[string]string{"hoist_flag.pay": "update"}, w.plan().changes, "a raise is drift")
+	w.runCLI("flag", "set", "pay", "--split", "on=1%")
+	w.runCLI("flag", "rule", "disable", "pay", "staff")
+	w.runCLI("flag", "disable", "pay")
+	require.Empty(t, w.plan().changes)
+	w.replaceInConfig(`"first"`, `"second"`)
+	w.apply()
+	stored := w.flagJSON("pay")
+	require.Regexp(t, `"second".*"disabled":true.*"weight":1000\b`, stored)
+	require.NotContains(t, stored, `"enabled":true`)
+
+	w.runCLI("flag", "enable", "pay")
+	w.runCLI("flag", "rule", "enable", "pay", "staff")
+	w.replaceInConfig(`"25%"`, `"50%"`, `"75%"`, `"50%"`)
+	w.apply()
+	require.Contains(t, w.flagJSON("pay"), `"weight":50000`)
+	w.replaceInConfig(`then = "on" }`, `then = "on" }, { id = "beta", if = [{ attribute = "beta", operator = "exists" }], then = "on" }`)
+	w.apply()
+	w.runCLI("flag", "undo", "pay")
+	w.replaceInConfig(`"second"`, `"third"`)
+	w.apply()
+	require.Contains(t, w.flagJSON("pay"), `"third"`)
+	require.NotContains(t, w.flagJSON("pay"), `"beta"`)
 }

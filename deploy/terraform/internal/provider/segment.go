@@ -85,8 +85,11 @@ func putSegment(ctx context.Context, a *api, w *write) error {
 		if err != nil {
 			return err
 		}
-		segment = w.keepExpiries(enddate.Of(segment), enddate.Of(prior)).Segment
-		if segment, err = withFormerDates(ctx, a.segments.History, w, segment, w.current.segment); err != nil {
+		kept, err := w.keepExpiries(enddate.Of(segment), enddate.Of(prior))
+		if err != nil {
+			return err
+		}
+		if segment, err = withFormerDates(ctx, a.segments.History, w, kept.Segment, w.current.segment); err != nil {
 			return err
 		}
 		if w.isStored(enddate.Of(segment), enddate.Of(w.current.segment)) {

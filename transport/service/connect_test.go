@@ -74,7 +74,10 @@ func TestFlagService_LifecycleOverEveryProtocol(t *testing.T) {
 			off, err := flags.SetEnabled(ctx, &hoistv1.SetEnabledRequest{Key: "one", Enabled: false})
 			require.NoError(t, err)
 			require.False(t, off.GetState().GetFlag().GetEnabled())
-			_, err = flags.SetArchived(ctx, &hoistv1.SetArchivedRequest{Key: "one", Archived: true, Write: &hoistv1.WriteOptions{Confirmed: true}})
+			_, err = flags.SetArchived(
+				ctx,
+				&hoistv1.SetArchivedRequest{Key: "one", Archived: true, Write: &hoistv1.WriteOptions{Confirmed: true}},
+			)
 			require.NoError(t, err)
 			list, err := flags.List(ctx, &hoistv1.ListFlagsRequest{})
 			require.NoError(t, err)

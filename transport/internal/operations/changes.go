@@ -28,10 +28,16 @@ type Changes struct {
 	calendars Calendars
 }
 
-// Transition performs an action on a change request or promotion. move needs no scope, because the ID identifies the environment. An approval
+// Transition performs an action on a change request or promotion. move needs no scope, because the ID identifies the environment. An
+// approval
 // without a hash is bound to the diff and the effect that this server has now, so that an edit that commits first makes it fail. The
 // comment is also the default audit comment.
-func (changes Changes) Transition(ctx context.Context, req Request, find ChangeFinder, move fsm.TransitionChange) (*hoistv1.Receipt, error) {
+func (changes Changes) Transition(
+	ctx context.Context,
+	req Request,
+	find ChangeFinder,
+	move fsm.TransitionChange,
+) (*hoistv1.Receipt, error) {
 	req.setDefaultComment(move.Comment)
 	receipt, err := changes.write(ctx, req, computedCommand(func(state *fsm.State) (fsm.Command, error) {
 		env, change, err := find(state, req.Caller, move.ID)

@@ -267,6 +267,8 @@ func TestWrite_WarnsOfUndoThatBypassesKill(t *testing.T) {
 	f.apply(fsm.Kill{Scope: dev, Key: "base", Reason: "incident"})
 	_, err := f.Items.Restore(t.Context(), f.request(f.admin), flagRef(dev, "pay"), independent)
 	require.ErrorContains(t, err, "write.confirmed")
-	receipt := f.accepted(f.Items.Restore(t.Context(), f.request(f.admin, &writeOptions{Confirmed: true}), flagRef(dev, "pay"), independent))
+	receipt := f.accepted(
+		f.Items.Restore(t.Context(), f.request(f.admin, &writeOptions{Confirmed: true}), flagRef(dev, "pay"), independent),
+	)
 	requireLines(t, 1, linesWith(receipt.GetWarnings(), "base"), "kill")
 }

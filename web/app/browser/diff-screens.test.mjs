@@ -84,7 +84,7 @@ test("review: an approver is notified, and approves and applies on a phone", asy
 
   await t.test("a lapsed approval is not counted", async () => {
     const { secret, token } = await hoist.call("TokenService/Create", { kind: "adm", role: "approver", owner: "cid" });
-    await hoist.call("ChangeService/Move", { id, move: "approve" }, secret);
+    await hoist.approve(id, secret);
     await page.getByText("1 of 1 approved").waitFor();
     await hoist.call("TokenService/Revoke", { id: token.id });
     await page.getByText("This approval no longer counts").waitFor();

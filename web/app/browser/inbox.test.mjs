@@ -87,7 +87,7 @@ test("review: an edit of a scheduled request keeps its time", async (t) => {
     ["scheduled", {}],
   ]) {
     const id = await propose("FlagService/Put", { flag: flag(key), write }, `Launch ${key}`);
-    await move(id, "approve");
+    await hoist.approve(id, bob);
     await move(id, "schedule", bob, { scheduledAt: startAt });
     await page.goto(`${hoist.url}/ui/?env=production&review=${id}`);
     await page.getByRole("region", { name: "Changes" }).filter({ hasText: "Scheduled for" }).getByText("2040, 09:00").first().waitFor();
@@ -100,7 +100,7 @@ test("review: an edit of a scheduled request keeps its time", async (t) => {
       .getByText("2040, 09:00")
       .first()
       .waitFor();
-    const { change } = await move(id, "approve");
+    const { change } = await hoist.approve(id, bob);
     assert.deepEqual([change.status, change.scheduledAt], ["SCHEDULED", startAt]);
     assert.match(atob((await storedChange(id)).items[0].after), /Edited/);
     await badge(page, "Scheduled").waitFor();
@@ -121,12 +121,12 @@ test("review: the draft of a flag and the form of a rollout keep the start time"
     ["RolloutService/Start", { plan: JSON.stringify(plan) }],
   ]) {
     const id = await propose(procedure, { ...request, environment: "dev", write: { startAt } }, "Launch");
-    await move(id, "approve");
+    await hoist.approve(id, bob);
     await page.goto(`${hoist.url}/ui/?env=dev&review=${id}`);
     await button(page, "Edit").click();
     await page.getByRole("button", { name: /^Propose/ }).click();
     await page.getByText("ann edited it").waitFor();
-    const { change } = await move(id, "approve");
+    const { change } = await hoist.approve(id, bob);
     assert.deepEqual([change.status, change.scheduledAt], ["SCHEDULED", startAt]);
     await move(id, "cancel");
   }
@@ -166,7 +166,7 @@ test("promotion: keeps the target's members, is edited, and is reverted through 
     .getByText("In staging, big includes acme (by targetingKey).")
     .waitFor();
   await assertAccessible(author);
-  await move(id, "approve");
+  await hoist.approve(id, bob);
   await inboxCount(author).getByText("1").waitFor();
   await button(author, "Apply").click();
   await badge(author, /^Applied$/).waitFor();
@@ -196,7 +196,7 @@ test("promotion: a flag offers it only where it has a target, and names the next
     .click();
   await move(shownReview(page), "cancel", ann);
   const id = await propose("FlagService/Put", { flag: flag("last") }, "Last");
-  await move(id, "approve");
+  await hoist.approve(id, bob);
   await move(id, "apply");
   await page.goto(`${hoist.url}/ui/?env=production&flag=last`);
   await page.getByRole("heading", { level: 1, name: "last" }).waitFor();
@@ -214,7 +214,7 @@ test("promotion: an edit keeps the start time", async (t) => {
   await page.getByLabel("Promote paused").check();
   await button(page, "Propose").click();
   await page.waitForURL(/review=/);
-  const { change } = await move(shownReview(page), "approve");
+  const { change } = await hoist.approve(shownReview(page), bob);
   assert.deepEqual([change.status, change.scheduledAt, (await storedChange(promotion.id)).status], ["SCHEDULED", startAt, "CANCELLED"]);
   await move(change.id, "cancel");
 });
@@ -251,7 +251,7 @@ test("promotion: a rejected one stays in the inbox until it is edited or dismiss
   await inboxCount(page).waitFor({ state: "detached" });
   await button(page, "Edit").click();
   const id = await editPatterns("sea*");
-  await move(id, "approve");
+  await hoist.approve(id, bob);
   const { promotion } = await hoist.call("PromotionService/Get", { id });
   assert.deepEqual(
     [promotion.items.map((i) => i.key), promotion.keepSegments, promotion.scheduledAt, (await storedChange(first)).status],

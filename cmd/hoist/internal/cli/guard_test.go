@@ -167,7 +167,10 @@ func TestUndo_WarnsAboutKillsAndIsNotGuarded(t *testing.T) {
 	mustRun(t, "flag", "kill", "beta")
 	mustRun(t, "env", "policy", "--guard", "1m", "--guard-template", "failing")
 	for _, options := range [][]string{{"--dry-run"}, {"--change", "undo"}, nil} {
-		mustRunWithStderr(t, "removes its dependency on killed flag beta", append([]string{"flag", "undo", "checkout", "--yes"}, options...)...)
+		mustRunWithStderr(
+			t,
+			"removes its dependency on killed flag beta",
+			append([]string{"flag", "undo", "checkout", "--yes"}, options...)...)
 	}
 	assert.Empty(t, mustRun(t, "guard", "list", "-o", "name"))
 }

@@ -185,6 +185,10 @@ func TestRoute_WarnsIfDefinitionMovesRequestsWithoutUser(t *testing.T) {
 	require.Contains(t, apply("missing: green, weights: [{variant: blue, weight: 100000}]"), "to green, although that target has 0%")
 
 	// A stored split without `missing` keeps its rule. Only a complete copy can remove that field.
-	require.Contains(t, apply("ranges: [{variant: blue, from: 0, to: 42949673}, {variant: green, from: 42949673, to: 4294967296}], "+onePercent), moves)
+	require.Contains(
+		t,
+		apply("ranges: [{variant: blue, from: 0, to: 42949673}, {variant: green, from: 42949673, to: 4294967296}], "+onePercent),
+		moves,
+	)
 	requireOutput(t, "requests without cookie:uid go to blue", "route", "set-split", "shop", "green=90%,blue=10%")
 }

@@ -70,8 +70,11 @@ func TestRolloutStart_NamesApplicationsAndWhatIsUnchecked(t *testing.T) {
 		require.Regexp(c.t, `100 %, each for 5 min; the first weight needs about 1[12] h for 100 requests\n`+
 			`metrics: +requests; .* errors and slowness, .*\napplications: worker \(checked\); \S+ \(unchecked`, output)
 		require.NotContains(c.t, output, "warning")
-		short := writeTempFile(c.t, "plan.yaml",
-			`{kind: RolloutPlan, name: short, flag: checkout, target: {variant: "on"}, steps: [{setWeight: 10}, {hold: 1h}], analysis: none}`)
+		short := writeTempFile(
+			c.t,
+			"plan.yaml",
+			`{kind: RolloutPlan, name: short, flag: checkout, target: {variant: "on"}, steps: [{setWeight: 10}, {hold: 1h}], analysis: none}`,
+		)
 		require.Contains(c.t, c.mustRun("rollout start --dry-run -f "+short), "jumps to 100 %")
 
 		c.mustRun("template put timed --default -f " + writeTempFile(c.t, "t.yaml", "{generate: {list: [100], hold: 1m}, analysis: none}"))

@@ -88,7 +88,10 @@ export function confirmRestore(
       return Boolean(risk()) || toConfirm().length > 0;
     },
     act: async (comment) => {
-      const request = { ...version, write: { expectedRevision: before ? current.revision : "0", comment, confirmed: toConfirm().length > 0 } };
+      const request = {
+        ...version,
+        write: { expectedRevision: before ? current.revision : "0", comment, confirmed: toConfirm().length > 0 },
+      };
       const title = verb === "Undo" ? `Undo the last edit of ${key}` : `${key}: restore an earlier version`;
       const startAt = startOf(later.value);
       const response: FlagReceiptJson & Written = await writeAt(startAt, procedure, request, title);

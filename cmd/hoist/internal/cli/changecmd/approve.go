@@ -25,7 +25,8 @@ type approvalOptions struct {
 }
 
 func (o *approvalOptions) addFlags(c *cobra.Command) {
-	c.Flags().StringVar(&o.hash, "hash", "", `approve only the diff and the effect for which "get" has printed this hash; a script needs it for an edited request`)
+	c.Flags().
+		StringVar(&o.hash, "hash", "", `approve only the diff and the effect for which "get" has printed this hash; a script needs it for an edited request`)
 	c.Flags().BoolVarP(&o.yes, "yes", "y", false, "at a terminal, do not ask before approving")
 }
 

@@ -112,9 +112,13 @@ func (d *definitionOptions) checkTagsAreKept(cmd *cobra.Command, flag *hoistv1.F
 		return nil
 	}
 	return &failure.Error{
-		Code:    failure.ExitConflict,
-		Message: output.Sprintf("--tag would remove %s from flag %s; nothing was written", output.Enumerate(lost, maxListed), flag.GetKey()),
-		Try:     "--add-tag to keep the other tags, and --remove-tag for each that should go",
+		Code: failure.ExitConflict,
+		Message: output.Sprintf(
+			"--tag would remove %s from flag %s; nothing was written",
+			output.Enumerate(lost, maxListed),
+			flag.GetKey(),
+		),
+		Try: "--add-tag to keep the other tags, and --remove-tag for each that should go",
 	}
 }
 

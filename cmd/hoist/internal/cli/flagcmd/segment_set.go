@@ -32,7 +32,9 @@ func segmentCreateCommand(a *command.App) *cobra.Command {
 
 func segmentSetCommand(a *command.App) *cobra.Command {
 	c := segmentPutCommand(a, "set", &cobra.Command{
-		Use: "set KEY", Aliases: []string{"put"}, Short: "Change fields of a segment, or create it",
+		Use:     "set KEY",
+		Aliases: []string{"put"},
+		Short:   "Change fields of a segment, or create it",
 		Long: `Replace the fields that the options or the file name, and keep the others. --include and --keys-from replace all included keys;
 to change single keys, use add or remove. The write fails if the segment was edited concurrently.
 

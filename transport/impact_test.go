@@ -108,7 +108,13 @@ func TestImpact_IncludesOnlyContextsThatOptedIn(t *testing.T) {
 			}
 			time.Sleep(time.Minute)
 
-			got, want := f.diffImpact("a", &hoistv1.DiffRequest{Force: true, Prune: true}), map[string]uint32{"sdk": 1, "at-sampling-edge": 1}
+			got, want := f.diffImpact(
+				"a",
+				&hoistv1.DiffRequest{Force: true, Prune: true},
+			), map[string]uint32{
+				"sdk":              1,
+				"at-sampling-edge": 1,
+			}
 			if noPreview {
 				clear(want)
 			}

@@ -50,7 +50,13 @@ func (h *gitHistory) applyWithOperator() (reports []string, failed bool) {
 	require.Regexp(h.t, "^(Applied|Reverted|Conflict):", status)
 	h.outcome = status
 	events := "/api/v1/namespaces/" + h.environment + "/events"
-	return append(reports, k.Kubectl(h.t, "", "delete", "--raw", events)), !strings.HasPrefix(status, "Applied") // it prints what it deletes
+	return append(
+			reports,
+			k.Kubectl(h.t, "", "delete", "--raw", events),
+		), !strings.HasPrefix(
+			status,
+			"Applied",
+		) // it prints what it deletes
 }
 
 // awaitStatusOtherThan returns the reason and the message of the FlagSet's current generation, once it has another reason.

@@ -23,14 +23,18 @@ func WithSortedWeights(f *evaluator.Flag) *evaluator.Flag {
 	}
 	for _, target := range targets {
 		serve := model.ServeAt(f, target)
-		if serve == nil || serve.Split == nil || slices.ContainsFunc(serve.Split.Weights, func(w evaluator.Weight) bool { return w.Variant == "" }) {
+		if serve == nil || serve.Split == nil ||
+			slices.ContainsFunc(serve.Split.Weights, func(w evaluator.Weight) bool { return w.Variant == "" }) {
 			continue
 		}
 		sorted, split := *serve, *serve.Split
 		if split.Ranges == nil {
 			split.Ranges = evaluator.Reallocate(nil, split.Weights)
 		}
-		split.Weights = slices.SortedFunc(slices.Values(split.Weights), func(a, b evaluator.Weight) int { return cmp.Compare(a.Variant, b.Variant) })
+		split.Weights = slices.SortedFunc(
+			slices.Values(split.Weights),
+			func(a, b evaluator.Weight) int { return cmp.Compare(a.Variant, b.Variant) },
+		)
 		sorted.Split = &split
 		f = model.WithServe(f, target, sorted)
 	}

@@ -169,8 +169,13 @@ func (p *parser) parseDocument(n *yaml.Node) bool {
 		return true
 	}
 	if fieldValue(n, "state") != nil && fieldValue(n, "position") != nil {
-		p.addError(nodePosition(n), "", "", "manifest.shape",
-			"this is the output of a get command, not a flag file; write flag files with hoist export, or edit one flag with hoist flag edit")
+		p.addError(
+			nodePosition(n),
+			"",
+			"",
+			"manifest.shape",
+			"this is the output of a get command, not a flag file; write flag files with hoist export, or edit one flag with hoist flag edit",
+		)
 		return true
 	}
 	given := map[string]bool{}

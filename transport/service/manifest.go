@@ -47,9 +47,18 @@ func (s manifestService) Export(ctx context.Context, r *hoistv1.ExportRequest) (
 	if err != nil {
 		return nil, err
 	}
-	return &hoistv1.ExportResponse{Manifest: m, EnvironmentRevision: env.Revision(), Position: s.position(state),
-		OutsideScope: operations.ItemsOutsideScope(state, env, caller.Actor),
-		Mark:         &hoistv1.ExportMark{Epoch: state.Epoch(), Tenant: env.Tenant(), Environment: env.Key(), Revision: env.Revision()}}, nil
+	return &hoistv1.ExportResponse{
+		Manifest:            m,
+		EnvironmentRevision: env.Revision(),
+		Position:            s.position(state),
+		OutsideScope:        operations.ItemsOutsideScope(state, env, caller.Actor),
+		Mark: &hoistv1.ExportMark{
+			Epoch:       state.Epoch(),
+			Tenant:      env.Tenant(),
+			Environment: env.Key(),
+			Revision:    env.Revision(),
+		},
+	}, nil
 }
 
 // Diff returns the changes that Apply would make now.

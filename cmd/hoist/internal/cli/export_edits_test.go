@@ -129,7 +129,7 @@ schedules:
 func TestApply_RejectsStartTimeWithoutChange(t *testing.T) {
 	t.Parallel()
 	f := applyLimitFile(t)
-	mustFail(t, failure.ExitFailed, "nothing is scheduled", "apply", f.path, "--start-at", "+1h")
+	mustFail(t, failure.ExitFailed, "nothing was scheduled", "apply", f.path, "--start-at", "+1h")
 	f.replace("value: 5", "value: 10")
 	mustRun(t, "apply", f.path, "--start-at", "+1h")
 	require.Len(t, listOpenRequests(t), 1)
@@ -138,7 +138,13 @@ func TestApply_RejectsStartTimeWithoutChange(t *testing.T) {
 func TestApply_NamesExportForOutputOfGet(t *testing.T) {
 	t.Parallel()
 	applyLimitFile(t)
-	got := mustFail(t, failure.ExitFailed, "hoist export", "apply", writeTempFile(t, "f.yaml", mustRun(t, "flag", "get", "limit", "-o", "yaml")))
+	got := mustFail(
+		t,
+		failure.ExitFailed,
+		"hoist export",
+		"apply",
+		writeTempFile(t, "f.yaml", mustRun(t, "flag", "get", "limit", "-o", "yaml")),
+	)
 	require.NotContains(t, got.Stderr, "--skip-invalid")
 }
 

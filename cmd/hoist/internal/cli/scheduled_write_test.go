@@ -100,7 +100,7 @@ func TestStartAt_ReportsAWriteThatWouldNotHappen(t *testing.T) {
 	t.Parallel()
 	startDevServer(t)
 	createQuota(t)
-	mustRunWithStderr(t, "nothing was scheduled", later("apply "+writeTempFile(t, "flags.yaml", mustRun(t, "export")))...)
+	mustFail(t, failure.ExitFailed, "nothing was scheduled", later("apply "+writeTempFile(t, "flags.yaml", mustRun(t, "export")))...)
 	mustFail(t, failure.ExitUsage, "cannot wait", later("rollout start quota --wait")...)
 	mustRun(t, "flag", "set", "quota", "--schema", `{"maxProperties":3}`)
 	mustRun(t, setQuotaOn("05", "--field export.formats=[1] --field third=1")...)

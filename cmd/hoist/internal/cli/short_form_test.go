@@ -84,7 +84,7 @@ func TestFlagCreate_ShortFormFileEqualsDefaults(t *testing.T) {
 	require.Equal(t, mustRun(t, "export"), mustRun(t, "export", "-e", "staging"))
 
 	mustRun(t, "flag", "set", "a", "-f", hoisttest.WriteTempFile(t, "a.yaml", `{type: boolean, default: {split: {on: 12.5%, off: 87.5%}}}`))
-	require.Contains(t, mustRun(t, "export"), `{variant: "on", weight: 12500}`)
+	require.Contains(t, mustRun(t, "export"), `"on": 12.5%`)
 	mustFail(t, failure.ExitFailed, "/default/split: the percentages add up to 10%", "flag", "set", "a",
 		"-f", hoisttest.WriteTempFile(t, "a.yaml", `{type: boolean, default: {split: {on: 10%}}}`))
 }

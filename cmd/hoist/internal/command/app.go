@@ -42,6 +42,8 @@ type App struct {
 
 	progress   progressLine
 	wideEffect bool // see PrintingEffect
+
+	PrintsToFile bool // Stdout is redirected to a regular file
 }
 
 // Group is the RunE of a command that has only subcommands. It prints the help if there are no arguments, and otherwise reports an unknown

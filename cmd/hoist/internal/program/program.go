@@ -41,7 +41,7 @@ func Run(ctx context.Context, args []string, vars input.Variables, stdout, stder
 	if !output.IsTerminal(stdout) { // commands recognize a terminal by its *os.File
 		stdout = checked
 	}
-	a := &command.App{Stdout: stdout, Stderr: stderr, Variables: vars}
+	a := &command.App{Stdout: stdout, Stderr: stderr, Variables: vars, PrintsToFile: isRegularFile(checked.Writer)}
 	root := newRootCommandFor(a, args)
 	expanded := expandEvalContexts(expandShortcut(root, args))
 	if !slices.Equal(expanded, args) { // a shortcut can lead to another branch

@@ -3,6 +3,7 @@ package program
 import (
 	"errors"
 	"io"
+	"os"
 	"sync/atomic"
 	"syscall"
 
@@ -32,4 +33,13 @@ func (w *checkedWriter) checkResult(err error) error {
 	}
 	return failure.New("free disk space, or send the output elsewhere; revoke a token whose secret was lost",
 		"the command has run, but its output is lost: %v", *failed)
+}
+
+func isRegularFile(w io.Writer) bool {
+	file, isFile := w.(*os.File)
+	if !isFile {
+		return false
+	}
+	info, err := file.Stat()
+	return err == nil && info.Mode().IsRegular()
 }

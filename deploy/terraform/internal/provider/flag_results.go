@@ -147,9 +147,12 @@ func hideResults(ctx context.Context, a *api, declared document, s *snapshot) er
 	if err != nil || old.Type != stored.Type || (old.Value == nil) != (stored.Value == nil) {
 		return nil
 	}
-	differing := slices.DeleteFunc(slices.Concat(servingParts(stored), revertibleFields, []string{model.TargetEnabled}), func(part string) bool {
-		return partText(old, part) == "" || partText(stored, part) == "" || samePart(old, stored, part)
-	})
+	differing := slices.DeleteFunc(
+		slices.Concat(servingParts(stored), revertibleFields, []string{model.TargetEnabled}),
+		func(part string) bool {
+			return partText(old, part) == "" || partText(stored, part) == "" || samePart(old, stored, part)
+		},
+	)
 	verbs, err := findWriters(ctx, a, declared, old, s, slices.Clone(differing))
 	if err != nil {
 		return err

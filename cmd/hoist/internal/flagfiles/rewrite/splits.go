@@ -101,7 +101,8 @@ func (it item) asUpdateOf(written item) item {
 // isImplied reports whether a file can omit the `missing` of a stored split, because that variant has 100 %. If the file named it, callers
 // without a key would keep the variant after a cut. written is the split in the file, or nil.
 func isImplied(stored, written *evaluator.Split) bool {
-	return splits.ServedWeights(evaluator.Serve{Split: stored})[stored.Missing] == int(model.All) && (written == nil || written.Missing == "")
+	return splits.ServedWeights(evaluator.Serve{Split: stored})[stored.Missing] == int(model.All) &&
+		(written == nil || written.Missing == "")
 }
 
 // weightsInOrderOf returns weights in the order of the written ones. If they have a new variant, it keeps them sorted, as the short form

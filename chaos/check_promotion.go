@@ -2,10 +2,12 @@ package chaos
 
 import (
 	"fmt"
+	"path"
 	"slices"
 
 	"github.com/hoistflags/hoist/fsm"
 	"github.com/hoistflags/hoist/fsm/model"
+	"github.com/hoistflags/hoist/fsm/replay/verdict"
 )
 
 // promotionCheck verifies promotions into Production, entry by entry, from the replayed states. Only promotions write to that environment,
@@ -66,7 +68,7 @@ func (c *promotionCheck) checkExecution(now *fsm.State, old, env *fsm.Environmen
 	}
 	c.executions[change.ID] = &executedPromotion{before: old.DeclaredHash(), after: env.DeclaredHash()}
 	source, ok := now.Environment(fsm.DefaultTenant, change.Promotion.Source)
-	if !ok || source.DeclaredHash() != env.DeclaredHash() {
+	if !ok || !equalsApartFromMerge(source, env, change) {
 		bad("promotion %s was executed, but %s differs from %s", change.ID, Production, change.Promotion.Source)
 	}
 	if change.Executed != env.Revision() && old.DeclaredHash() != env.DeclaredHash() {
@@ -78,6 +80,17 @@ func (c *promotionCheck) checkExecution(now *fsm.State, old, env *fsm.Environmen
 	if !slices.ContainsFunc(change.Approvals, another) {
 		bad("promotion %s was executed without a second person's approval", change.ID)
 	}
+}
+
+// equalsApartFromMerge reports whether a promotion has left only those differences that its validation has listed, as after a rollback.
+func equalsApartFromMerge(source, env *fsm.Environment, change *fsm.Change) bool {
+	merge := change.Promotion.Validation.Merge
+	if merge == nil || len(merge.Items) == 0 {
+		return source.DeclaredHash() == env.DeclaredHash()
+	}
+	return !slices.ContainsFunc(fsm.Compare(source, env).Entries, func(e fsm.ItemDiff) bool {
+		return !slices.ContainsFunc(merge.Items, func(it verdict.Item) bool { return path.Base(it.Node) == e.Key })
+	})
 }
 
 // checkRollback verifies that a rollback restores the earlier definitions, unless another promotion was executed in between.

@@ -8,6 +8,7 @@ import (
 
 	"github.com/hoistflags/hoist/fsm"
 	"github.com/hoistflags/hoist/fsm/model"
+	"github.com/hoistflags/hoist/fsm/replay/stateversion"
 )
 
 // A variant value may resemble the ranges of a split, which a comparison ignores.
@@ -69,7 +70,7 @@ func TestItemDiffMeaning_OmitsBucketRanges(t *testing.T) {
 }
 
 func TestValidate_ReportsDriftOnlyAfterAnEditOfTheTarget(t *testing.T) {
-	n := nodeOfVersion(t, fsm.StateVersion)
+	n := nodeOfVersion(t, stateversion.MergedPromotions-1)
 	n.openApproveAndApplyPromotion(promotionCommand(dev, staging, fsm.PromotionFull))
 	n.putFlags(flagServingOff("a"), flagServingOff("b"))
 	n.mustApply(fsm.SetEnabled{Scope: staging, Key: "b"})

@@ -20,37 +20,32 @@ type ItemWrite struct {
 	Reason      string // its comment, or the reason or title of its change request
 }
 
-// CompareWrites returns the last write to an item that differs between two environments, and the newest write in target that promoting the
-// item would undo. Each is nil if there is none. Apply never calls it.
-func CompareWrites(source, target *Environment, kind ItemKind, key string) (last, undone *ItemWrite) {
+// LastWrite returns the last write to an item in either of two environments, or nil.
+func LastWrite(source, target *Environment, kind ItemKind, key string) *ItemWrite {
 	object := ifElse(kind == ItemSegment, model.ObjectSegment, model.ObjectFlag)
 	from, to := source.versions(object, key), target.versions(object, key)
 	if endsLater(to, from) {
-		last = to[len(to)-1].writeIn(target)
+		return to[len(to)-1].writeIn(target)
 	} else if len(from) > 0 {
-		last = from[len(from)-1].writeIn(source)
+		return from[len(from)-1].writeIn(source)
 	}
-	if all := UndoneWrites(source, target, kind, key); len(all) > 0 {
-		undone = all[0]
-	}
-	return last, undone
+	return nil
 }
 
-// UndoneWrites returns the writes in target that promoting an item would undo, newest first. For a segment, it returns at most the last
-// write. Apply never calls it.
-func UndoneWrites(source, target *Environment, kind ItemKind, key string) (undone []*ItemWrite) {
+// UndoneWrite returns the newest write in target that a forced promotion of an item would undo, or nil.
+func UndoneWrite(source, target *Environment, kind ItemKind, key string) *ItemWrite {
 	object := ifElse(kind == ItemSegment, model.ObjectSegment, model.ObjectFlag)
 	from, to := source.versions(object, key), target.versions(object, key)
 	switch {
 	case len(from) == 0 || len(to) == 0:
 	case object == model.ObjectFlag && len(to) > 1:
-		for _, v := range undoneVersions(from, to) {
-			undone = append(undone, v.writeIn(target))
+		if undone := undoneVersions(from, to); len(undone) > 0 {
+			return undone[0].writeIn(target)
 		}
 	case endsLater(to, from) && (object == model.ObjectSegment || !isPlaceholder(to[0], from)):
-		undone = append(undone, to[len(to)-1].writeIn(target))
+		return to[len(to)-1].writeIn(target)
 	}
-	return undone
+	return nil
 }
 
 // endsLater reports whether a history has a newer version than another.

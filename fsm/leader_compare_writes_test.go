@@ -9,7 +9,7 @@ import (
 	"github.com/hoistflags/hoist/fsm/model"
 )
 
-func TestCompareWrites_FindsTheEditThatAPromotionUndoes(t *testing.T) {
+func TestUndoneWrite_FindsTheEditThatAPromotionUndoes(t *testing.T) {
 	describe := func(scope model.Scope, text string) fsm.Command {
 		return fsm.PutFlag{Scope: scope, Flag: decodeFlag(t, flagServingOn("a", `,"description":"`+text+`"`))}
 	}
@@ -33,29 +33,30 @@ func TestCompareWrites_FindsTheEditThatAPromotionUndoes(t *testing.T) {
 		for _, write := range c.writes {
 			n.mustApply(write)
 		}
-		last, undone := fsm.CompareWrites(n.devEnv(), n.envAt(staging), fsm.ItemFlag, "a")
+		last := fsm.LastWrite(n.devEnv(), n.envAt(staging), fsm.ItemFlag, "a")
+		undone := fsm.UndoneWrite(n.devEnv(), n.envAt(staging), fsm.ItemFlag, "a")
 		require.Equal(t, c.last, last.Environment, name)
 		require.Equal(t, c.undoes, undone != nil, name)
 	}
 }
 
-func TestCompareWrites_DistinguishesCreationFromRollback(t *testing.T) {
+func TestUndoneWrite_DistinguishesCreationFromRollback(t *testing.T) {
 	n := newNode(t)
 	n.putFlags(flagServingOff("a"), flagServingOn("a", ""))
 	n.putFlagsIn(staging, flagServingOff("a"))
-	_, undone := fsm.CompareWrites(n.devEnv(), n.envAt(staging), fsm.ItemFlag, "a")
+	undone := fsm.UndoneWrite(n.devEnv(), n.envAt(staging), fsm.ItemFlag, "a")
 	require.Nil(t, undone)
 
 	id := n.openApproveAndApplyPromotion(promotionCommand(dev, staging, fsm.PromotionFull))
 	n.mustApply(changeTransition(staging, id, fsm.ChangeActionRollback))
-	_, undone = fsm.CompareWrites(n.devEnv(), n.envAt(staging), fsm.ItemFlag, "a")
+	undone = fsm.UndoneWrite(n.devEnv(), n.envAt(staging), fsm.ItemFlag, "a")
 	require.True(t, undone.IsRollback)
 }
 
-func TestCompareWrites_NamesTheAuthorOfARequest(t *testing.T) {
+func TestLastWrite_NamesTheAuthorOfARequest(t *testing.T) {
 	n := newNode(t)
 	id := n.openChangeAsUser("pat", dev, changeRequestCommand(putFlagCommand(t, flagServingOff("a"))))
 	n.mustApplyAsUser("olga", changeTransition(dev, id, fsm.ChangeActionApply))
-	last, _ := fsm.CompareWrites(n.devEnv(), n.envAt(staging), fsm.ItemFlag, "a")
+	last := fsm.LastWrite(n.devEnv(), n.envAt(staging), fsm.ItemFlag, "a")
 	require.Equal(t, "pat", last.Actor.ID)
 }

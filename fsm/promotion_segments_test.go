@@ -50,8 +50,9 @@ func TestPromotion_RejectsInvalidSegmentOptions(t *testing.T) {
 	n := newNode(t)
 	open := promotionCommand(dev, staging, fsm.PromotionFull)
 	open.ReplaceSegments = []string{"missing"}
+	open.KeepSegments, open.OverwritesSegments = true, true
 	n.requireRejected(model.KindInvalid, open)
-	open.KeepSegments = true
+	open.OverwritesSegments = false
 	id := n.openChangeAsUser("ann", staging, open)
 	n.mustApply(changeTransition(staging, id, fsm.ChangeActionValidate))
 	require.Equal(t, fsm.ChangeInvalid, n.changeRequest(staging, id).Status)

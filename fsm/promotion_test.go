@@ -307,11 +307,6 @@ func TestRollback_ReportsDrift(t *testing.T) {
 		n.proposalFrom(userActor("ann"), changeTransition(staging, id, fsm.ChangeActionRollback)))
 	require.Contains(t, e.Problems.Error(), "a was edited")
 
-	again := n.openChangeAsUser("ann", staging, promotionCommand(dev, staging, fsm.PromotionFull))
-	n.mustApplyAsUser("ann", changeTransition(staging, again, fsm.ChangeActionValidate))
-	require.Contains(t, fmt.Sprint(n.changeRequest(staging, again).Promotion.Validation.Findings), "drift")
-	require.True(t, n.changeRequest(staging, again).Promotion.Validation.Valid, "it warns")
-
 	force := changeTransition(staging, id, fsm.ChangeActionRollback)
 	force.Force = true
 	n.mustApplyAsUser("ann", force)
@@ -384,17 +379,5 @@ func TestOpenPromotion_RejectsUnknownSource(t *testing.T) {
 		e := n.requireProposalRejected(model.KindInvalid,
 			n.proposalFrom(actor, promotionCommand(branchEnv, staging, fsm.PromotionSelective, "f")))
 		require.Contains(t, e.Detail, `environment "branch" not found`)
-	}
-}
-
-func TestPromotionUnused_NamesListsThatTheTypeIgnores(t *testing.T) {
-	list := []string{"a"}
-	for kind, want := range map[fsm.PromotionType][]string{
-		fsm.PromotionFull:      {"configIds", "flagIds", "keyPatterns"},
-		fsm.PromotionSelective: {"keyPatterns"},
-		fsm.PromotionPattern:   {"configIds", "flagIds"},
-	} {
-		require.Equal(t, want, (&fsm.Promotion{Type: kind, ConfigIDs: list, FlagIDs: list, KeyPatterns: list}).Unused())
-		require.Empty(t, (&fsm.Promotion{Type: kind}).Unused())
 	}
 }

@@ -184,8 +184,8 @@ func TestWarnings_PromotionThatArchivesFlagInUse(t *testing.T) {
 		f.node.Write(t, fsm.PutFlag{Scope: staging, Flag: old})
 		f.mustRequest("POST", "a/ofrep/v1/evaluate/flags/old", apitest.OFREPRequestBody, "X-Hoist-Environment", "staging")
 
-		id := apitest.JSONField(t, f.mustRequest("POST", "a/api/v1/config/promotions", apitest.PromotionBody("dev", "staging", "FULL", "")).
-			Body, "promotionId").(string)
+		forced := apitest.PromotionBody("dev", "staging", "FULL", `,"force":true`)
+		id := apitest.JSONField(t, f.mustRequest("POST", "a/api/v1/config/promotions", forced).Body, "promotionId").(string)
 		path := "a/api/v1/config/promotions/" + id
 		require.Contains(t, f.mustRequest("POST", path+"/validate", "{}").Header.Get("Hoist-Warning"), "in use: flag old")
 		require.Contains(t, f.mustRequest("GET", path, "").Body, "in use: flag old")

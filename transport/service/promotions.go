@@ -30,7 +30,7 @@ func (s promotionService) Create(ctx context.Context, r *hoistv1.CreatePromotion
 	}
 	m := encodePromotion(v, true)
 	m.Items = operations.ChangedItems(v.State, v.Environment, v.Change)
-	return &hoistv1.CreatePromotionResponse{Promotion: m, Warnings: v.Change.Promotion.Unused(), Receipt: receipt}, nil
+	return &hoistv1.CreatePromotionResponse{Promotion: m, Receipt: receipt}, nil
 }
 
 // Get implements hoistv1connect.PromotionServiceHandler.
@@ -111,12 +111,7 @@ func (s promotionService) Compare(ctx context.Context, r *hoistv1.ComparePromoti
 	}
 	out := &hoistv1.ComparePromotionResponse{Unchanged: int32(c.Unchanged), SourceRevision: c.SourceRevision,
 		TargetRevision: c.TargetRevision, Position: s.position(state)}
-	for _, e := range c.Entries {
-		out.Items = append(out.Items,
-			operations.ChangedItem(fsm.ChangeItem{Kind: e.Kind, Key: e.Key, Change: e.Change, Before: e.Target, After: e.Source}))
-	}
-	source, target := caller.Scope(r.GetSourceEnvironment()), caller.Scope(r.GetTargetEnvironment())
-	operations.AddLastWrites(state, target.Tenant, source.Environment, target.Environment, out.GetItems())
+	out.Items = operations.ComparedItems(state, caller.Tenant, r, c)
 	return out, nil
 }
 

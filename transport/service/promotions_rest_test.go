@@ -75,6 +75,7 @@ func TestREST_RejectsUnknownStatusFilter(t *testing.T) {
 
 func TestPromotionsREST_ValidatesRequest(t *testing.T) {
 	d := newPromotionClient(t)
+	d.node.ProposeAsSystem(t, fsm.RaiseVersion{Version: fsm.StateVersion})
 	d.putFlag(apitest.DevScope, `{"key":"query.timeout","kind":"config","type":"string","value":"180s"}`)
 	d.putFlag(apitest.DevScope, apitest.CheckoutFlagJSON)
 	got := d.sendAs("ann", "POST", "/promotions/", apitest.PromotionBody("dev", "staging", "SELECTIVE",
@@ -83,7 +84,7 @@ func TestPromotionsREST_ValidatesRequest(t *testing.T) {
 	id := apitest.JSONField(t, got.Body, "promotionId").(string)
 	require.Equal(t, "/api/v1/config/promotions/"+id, got.Header.Get("Location"))
 	require.Equal(t, "DRAFT", apitest.JSONField(t, got.Body, "status"))
-	require.Equal(t, []any{"keyPatterns is not used by SELECTIVE"}, apitest.JSONField(t, got.Body, "warnings"))
+	require.Empty(t, apitest.JSONField(t, got.Body, "warnings"))
 	require.Equal(t, map[string]any{"userId": "ann", "email": "ann@example.com"}, apitest.JSONField(t, got.Body, "createdBy"))
 	require.Nil(t, apitest.JSONField(t, got.Body, "scheduledAt"))
 	require.Len(t, apitest.JSONField(t, got.Body, "items"), 2)
@@ -107,7 +108,7 @@ func TestPromotionsREST_ValidatesRequest(t *testing.T) {
 			"/flagIds/0", "INVALID", 422},
 		"flag as a config": {apitest.PromotionBody("dev", "staging", "SELECTIVE", `,"configIds":["checkout"]`),
 			"/configIds/0", "INVALID", 422},
-		"unknown member":      {apitest.PromotionBody("dev", "staging", "FULL", `,"force":true`), "", "MALFORMED", 400},
+		"unknown member":      {apitest.PromotionBody("dev", "staging", "FULL", `,"forcefully":true`), "", "MALFORMED", 400},
 		"no JSON":             {`{"sourceEnvironment"`, "", "MALFORMED", 400},
 		"a number for a list": {apitest.PromotionBody("dev", "staging", "PATTERN", `,"keyPatterns":7`), "", "MALFORMED", 400},
 	} {

@@ -42,6 +42,7 @@ func EncodePromotion(state *fsm.State, env *fsm.Environment, c *fsm.Change, deta
 		Allowed: c.ActionNames(), RollbackRequests: encodeApprovals(c.Undo),
 		Guard: EncodeChangeGuard(env, c), Reviewers: c.Reviewers, StartAt: optionalMillis(c.StartAt), RollbackChangeId: c.RevertedBy,
 		KeepSegments: p.KeepSegments, ReplaceSegments: p.ReplaceSegments, WrittenFlags: writtenFlags(c),
+		OverwriteSegments: p.OverwritesSegments, Force: c.IsForced(),
 	}
 	if v := p.Validation; v != nil {
 		m.Validation = &hoistv1.PromotionValidation{Valid: v.Valid, At: millis(v.At), SourceRevision: v.SourceRevision,

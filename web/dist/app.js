@@ -1,1 +1,1 @@
-import"./chunk-EV72474B.js";
+import"./chunk-WI7B77XY.js";

@@ -30,6 +30,8 @@ type Change struct {
 	// Since state version 12. Notice states why the request or schedule does less than its author was shown. The verdict on a schedule has
 	// only this, Revision, and a conflict if its run is skipped.
 	Notice string `json:"notice,omitempty"`
+
+	Promotion *Promotion `json:"promotion,omitzero"` // for the action "validate"; since state version 13
 }
 
 // Extension is what the request of a verdict adds to the effect of another, scheduled request. Its approvals cover that addition.

@@ -20,12 +20,16 @@ import (
 func Verdict(state *fsm.State, env *fsm.Environment, c *fsm.Change, action fsm.TransitionChange, now time.Time) *verdict.Change {
 	effect := coverage.Of(state, env, c, now)
 	if action.Action == fsm.ChangeActionValidate && c.Kind == fsm.ChangePromotion && c.Open() {
-		return &verdict.Change{Revision: state.Index(), Hash: c.Hash, StartTime: c.StartTime(), Rows: effect.Rows()}
+		return &verdict.Change{Revision: state.Index(), Hash: c.Hash, StartTime: c.StartTime(), Rows: effect.Rows(),
+			Promotion: state.PromotionVerdict(env, c)}
 	}
 	v := state.MergeVerdict(env, c, action)
 	if v != nil {
 		checkMergedPatterns(state, v)
 		addCoverage(v, effect, c, action)
+		if action.Action == fsm.ChangeActionApply || action.Action == fsm.ChangeActionDue {
+			v.Uncovered = cmp.Or(state.LossWithoutMerge(env, c), v.Uncovered)
+		}
 		if action.Action == fsm.ChangeActionRecheck {
 			v.Notice = notice(state, effect, v)
 		}
@@ -76,6 +80,9 @@ func Submit(ctx context.Context, current func() *fsm.State, p *fsm.Proposal, sub
 		var err error
 		own.Command, err = withoutRevival(state, p.Command)
 		if err != nil {
+			return err
+		}
+		if err := state.CheckValidation(own.Command); err != nil {
 			return err
 		}
 		own.Verdict = VerdictOf(state, own.Command, now)

@@ -12,7 +12,6 @@ const (
 	CodeNoDifference  = "no-difference"
 	CodeServesNobody  = "serves-nobody"
 	CodeWeakenedKill  = "weakened-kill"
-	CodeUndoesWrite   = "undoes-write"
 	CodeUnusedSegment = "segment.unused"
 
 	CodeUnknownEnvironment    = "unknown-environment"

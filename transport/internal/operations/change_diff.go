@@ -25,7 +25,7 @@ func ChangedItems(state *fsm.State, env *fsm.Environment, c *fsm.Change) []*hois
 		out = append(out, ChangedItem(item))
 	}
 	if c.Kind == fsm.ChangePromotion && c.Open() {
-		AddLastWrites(state, env.Tenant(), c.Promotion.Source, env.Key(), out)
+		addLastWrites(state, env, c, out)
 	}
 	commands := c.Commands()
 	var skipped []int

@@ -40,7 +40,7 @@ func TestManifestDiff_NamesRequestsThatDivergeFromFiles(t *testing.T) {
 			f.putFlags(staging, flagServing(f.t, "pay", "off"))
 			f.apply(fsm.SetPolicy{Scope: dev, Policy: model.Policy{AllowFrom: &[]string{"staging"}}})
 			return f.promoteAll(staging, dev)
-		}, `request: open promotion ID ("full promotion from staging to dev") would make flag pay differ from the files; ` +
+		}, `request: open promotion ID ("forced full promotion from staging to dev") would make flag pay differ from the files; ` +
 			"make the same edit in the files, or run: hoist promotion cancel ID"},
 		"cancelled": {func(f *fixture) string {
 			id := f.openChangeOf(dev, turnOff)

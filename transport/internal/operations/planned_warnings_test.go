@@ -38,7 +38,8 @@ func TestOverridingWarning_NamesThePlannedChange(t *testing.T) {
 		"promotion": {false, func(f *fixture) string {
 			f.putFlags(staging, flagServing(t, "sale", "on"))
 			f.apply(fsm.SetPolicy{Scope: dev, Policy: model.Policy{AllowFrom: &[]string{"staging"}}})
-			f.apply(fsm.OpenPromotion{Scope: dev, Source: "staging", Type: fsm.PromotionFull, StartAt: hoursAhead(1).UnixMilli()})
+			f.apply(fsm.OpenPromotion{Scope: dev, Source: "staging", Type: fsm.PromotionFull, Force: true,
+				StartAt: hoursAhead(1).UnixMilli()})
 			id := f.env(dev).Changes()[0].ID
 			f.moveChange(f.admin, id, fsm.ChangeActionValidate)
 			return id

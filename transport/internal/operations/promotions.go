@@ -28,9 +28,18 @@ func (changes Changes) OpenPromotion(
 
 		KeepSegments:    r.GetKeepSegments(),
 		ReplaceSegments: r.GetReplaceSegments(),
+
+		Force:              r.GetForce(),
+		OverwritesSegments: r.GetOverwriteSegments(),
 	}
-	receipt, err := changes.write(ctx, req,
-		computedCommand(func(state *fsm.State) (fsm.Command, error) { return c, validateEndpoints(state, req.Caller, c) }))
+	hasKeys, hasPatterns := len(c.ConfigIDs)+len(c.FlagIDs) > 0, len(c.KeyPatterns) > 0
+	c.UsesAllLists = hasKeys && c.Type != fsm.PromotionSelective || hasPatterns && c.Type != fsm.PromotionPattern
+	receipt, err := changes.write(ctx, req, computedCommand(func(state *fsm.State) (fsm.Command, error) {
+		if err := validateEndpoints(state, req.Caller, c); err != nil {
+			return c, err
+		}
+		return state.PreparePromotion(c)
+	}))
 	if err != nil || receipt.GetDryRun() {
 		return receipt, nil, err
 	}

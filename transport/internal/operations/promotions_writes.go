@@ -10,18 +10,34 @@ import (
 	"github.com/hoistflags/hoist/transport/wire"
 )
 
-// AddLastWrites adds to the items of a comparison or an open promotion which environment changed each last, and what promoting it undoes.
-// It adds nothing if one of the environments has been deleted.
-func AddLastWrites(state *fsm.State, tenant, source, target string, items []*hoistv1.ChangedItem) {
-	from, hasSource := state.Environment(tenant, source)
-	to, hasTarget := state.Environment(tenant, target)
-	if !hasSource || !hasTarget {
+// addLastWrites adds to the items of an open promotion which environment changed each last, and what a forced promotion undoes. It adds
+// nothing if the source has been deleted.
+func addLastWrites(state *fsm.State, target *fsm.Environment, c *fsm.Change, items []*hoistv1.ChangedItem) {
+	source, ok := state.Environment(target.Tenant(), c.Promotion.Source)
+	if !ok {
 		return
 	}
 	for _, item := range items {
-		last, undone := fsm.CompareWrites(from, to, fsm.ItemKind(item.GetKind()), item.GetKey())
-		item.LastWrite, item.UndoneWrite = encodeItemWrite(last), encodeItemWrite(undone)
+		kind := fsm.ItemKind(item.GetKind())
+		item.LastWrite = encodeItemWrite(fsm.LastWrite(source, target, kind, item.GetKey()))
+		if c.IsForced() {
+			item.UndoneWrite = encodeItemWrite(fsm.UndoneWrite(source, target, kind, item.GetKey()))
+		}
 	}
+}
+
+// ComparedItems returns the entries of a comparison in state, each with its last write and with what a promotion keeps of it.
+func ComparedItems(state *fsm.State, tenant string, r *hoistv1.ComparePromotionRequest, c *fsm.Comparison) (items []*hoistv1.ChangedItem) {
+	source, _ := state.Environment(tenant, r.GetSourceEnvironment())
+	target, _ := state.Environment(tenant, r.GetTargetEnvironment())
+	merged := state.MergeComparison(source, target, c.Entries)
+	for i, e := range c.Entries {
+		item := ChangedItem(fsm.ChangeItem{Kind: e.Kind, Key: e.Key, Change: e.Change, Before: e.Target, After: e.Source})
+		item.LastWrite = encodeItemWrite(fsm.LastWrite(source, target, e.Kind, e.Key))
+		item.Kept, item.Merged = merged[i].Reason, merged[i].Definition
+		items = append(items, item)
+	}
+	return items
 }
 
 func encodeItemWrite(w *fsm.ItemWrite) *hoistv1.ItemWrite {

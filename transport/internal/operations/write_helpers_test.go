@@ -88,11 +88,11 @@ func (f *fixture) viewChange(id string, receipt *hoistv1.Receipt) *operations.Ch
 	return view
 }
 
-// promoteAll opens a validated promotion of a whole environment as the admin, and returns its ID.
+// promoteAll opens a validated, forced promotion of a whole environment as the admin, and returns its ID.
 func (f *fixture) promoteAll(from, to model.Scope) string {
 	f.t.Helper()
 	_, view, err := f.Changes.OpenPromotion(f.t.Context(), f.request(f.admin), &hoistv1.CreatePromotionRequest{
-		SourceEnvironment: from.Environment, TargetEnvironment: to.Environment, PromotionType: "full", Validate: true})
+		SourceEnvironment: from.Environment, TargetEnvironment: to.Environment, PromotionType: "full", Validate: true, Force: true})
 	require.NoError(f.t, err)
 	return view.Change.ID
 }

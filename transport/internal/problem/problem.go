@@ -78,7 +78,6 @@ const (
 	RejectedBefore   Code = "rejected-before"         // a request repeats an edit that a reviewer has rejected
 	DiffersFromFiles Code = "differs-from-files"      // a FlagSet that does not keep drift will overwrite the write
 	OverwritesDrift  Code = drift.CodeOverwritesDrift // a request from flag files undoes a write
-	UndoesWrite      Code = phrase.CodeUndoesWrite    // a promotion undoes a write in its target
 )
 
 // The codes of errors that are more specific than their model.Kind.

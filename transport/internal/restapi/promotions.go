@@ -10,7 +10,6 @@ import (
 	hoistv1 "github.com/hoistflags/hoist/transport/api/hoist/v1"
 	"github.com/hoistflags/hoist/transport/auth"
 	"github.com/hoistflags/hoist/transport/internal/operations"
-	"github.com/hoistflags/hoist/transport/internal/problem"
 	"github.com/hoistflags/hoist/transport/rest"
 )
 
@@ -37,7 +36,11 @@ func (p promotionAPI) routes() (out []rest.Route) {
 	return append(out, []rest.Route{
 		rest.On("GET "+promotionPath+"/diff", read, p.diff),
 		rest.On("GET "+promotionPath+"/{id}", read, p.get),
-		rest.On("DELETE "+promotionPath+"/{id}", permissionFor(fsm.TransitionChange{Action: fsm.ChangeActionCancel}.Verb()), p.act("cancel")),
+		rest.On(
+			"DELETE "+promotionPath+"/{id}",
+			permissionFor(fsm.TransitionChange{Action: fsm.ChangeActionCancel}.Verb()),
+			p.act("cancel"),
+		),
 		rest.On("GET "+promotionPath+"/{id}/history", read, p.history),
 		rest.On("GET "+promotionPath+"/{id}/drift", read, p.drift),
 	}...)
@@ -79,15 +82,17 @@ type (
 		SourceEnvironment string            `json:"sourceEnvironment"`
 		TargetEnvironment string            `json:"targetEnvironment"`
 		PromotionType     fsm.PromotionType `json:"promotionType"`
-		// Keys of the configs to promote if `promotionType` is SELECTIVE.
+		// Keys of the configs to promote. FULL takes none.
 		ConfigIDs []string `json:"configIds"`
-		// Keys of the flags to promote if `promotionType` is SELECTIVE.
+		// Keys of the flags to promote. FULL takes none.
 		FlagIDs []string `json:"flagIds"`
-		// Glob patterns for the keys to promote if `promotionType` is PATTERN.
+		// Glob patterns for the keys to promote, in addition to the listed keys. FULL takes none.
 		KeyPatterns []string `json:"keyPatterns"`
-		// If true, segments that already exist in the target environment are not overwritten.
-		KeepSegments bool `json:"keepSegments,omitzero"`
-		// Keys of segments that are overwritten even though `keepSegments` is true.
+		// As in the request that created the promotion.
+		KeepSegments *bool `json:"keepSegments,omitzero"`
+		// If true, the promotion makes its items equal to those of the source, so that the target loses its own edits.
+		Force bool `json:"force,omitzero"`
+		// Keys of segments that are copied with all their members, even if `keepSegments` is true.
 		ReplaceSegments []string   `json:"replaceSegments,omitempty"`
 		Notes           string     `json:"notes"`
 		Items           []itemBody `json:"items"`
@@ -137,7 +142,7 @@ func promotionBodyOf(v *operations.ChangeView) promotionBody {
 		ConfigIDs:         p.ConfigIDs,
 		FlagIDs:           p.FlagIDs,
 		KeyPatterns:       p.KeyPatterns,
-		KeepSegments:      p.KeepSegments,
+		Force:             c.IsForced(),
 		ReplaceSegments:   p.ReplaceSegments,
 		Notes:             c.Notes,
 		Items:             []itemBody{},
@@ -167,8 +172,8 @@ func promotionBodyOf(v *operations.ChangeView) promotionBody {
 	for _, item := range state.Items(env, c) {
 		b.Items = append(b.Items, itemBody{item.Kind, item.Key, item.Change})
 	}
-	for _, name := range p.Unused() {
-		b.Warnings = append(b.Warnings, name+" is not used by "+string(p.Type))
+	if p.KeepSegments || p.OverwritesSegments {
+		b.KeepSegments = new(p.KeepSegments)
 	}
 	if v := p.Validation; v != nil {
 		b.Validation = &validationBody{
@@ -197,11 +202,6 @@ func (p promotionAPI) promotionReply(r *rest.Call, id string, receipt *hoistv1.R
 		effect, warnings := p.ops.Review(r.HTTP.Context(), v)
 		b.Effect, b.Warnings = effect.GetSummary(), append(b.Warnings, warnings.Strings()...)
 	}
-	for i, warning := range receipt.GetWarningDetails() {
-		if warning.GetCode() == string(problem.UndoesWrite) {
-			b.Warnings = append(b.Warnings, receipt.GetWarnings()[i])
-		}
-	}
 	return &rest.Reply{Value: b, Revision: v.Change.Revision, Volatile: receipt == nil, Receipt: receipt}, nil
 }
 
@@ -210,16 +210,20 @@ type promotionRequest struct {
 	SourceEnvironment string `json:"sourceEnvironment"`
 	TargetEnvironment string `json:"targetEnvironment"`
 	PromotionType     string `json:"promotionType"`
-	// Keys of the configs to promote if `promotionType` is SELECTIVE.
+	// Keys of the configs to promote. FULL takes none.
 	ConfigIDs []string `json:"configIds,omitempty"`
-	// Keys of the flags to promote if `promotionType` is SELECTIVE.
+	// Keys of the flags to promote. FULL takes none.
 	FlagIDs []string `json:"flagIds,omitempty"`
-	// Glob patterns for the keys to promote if `promotionType` is PATTERN.
+	// Glob patterns for the keys to promote, in addition to the listed keys. FULL takes none.
 	KeyPatterns []string `json:"keyPatterns,omitempty"`
 	Notes       string   `json:"notes,omitempty"`
-	// If true, segments that already exist in the target environment are not overwritten.
-	KeepSegments bool `json:"keepSegments,omitzero"`
-	// Keys of segments that are overwritten even though `keepSegments` is true.
+	// By default a segment gets what the source has changed, and keeps the target's own members. If true, the target's segments stay as
+	// they
+	// are. If false, they are copied with all their members.
+	KeepSegments *bool `json:"keepSegments,omitzero"`
+	// If true, the selected items become equal to those of the source, so that the target loses its own edits.
+	Force bool `json:"force,omitzero"`
+	// Keys of segments that are copied with all their members, even if `keepSegments` is true.
 	ReplaceSegments []string `json:"replaceSegments,omitempty"`
 }
 
@@ -231,7 +235,8 @@ func (p promotionAPI) create(ctx context.Context, r *rest.Call) (*rest.Reply, er
 	}
 	receipt, v, err := p.ops.OpenPromotion(ctx, newRequest(r), &hoistv1.CreatePromotionRequest{SourceEnvironment: in.SourceEnvironment,
 		TargetEnvironment: in.TargetEnvironment, PromotionType: in.PromotionType, ConfigIds: in.ConfigIDs, FlagIds: in.FlagIDs,
-		KeyPatterns: in.KeyPatterns, Notes: in.Notes, KeepSegments: in.KeepSegments, ReplaceSegments: in.ReplaceSegments})
+		KeyPatterns: in.KeyPatterns, Notes: in.Notes, ReplaceSegments: in.ReplaceSegments, Force: in.Force,
+		KeepSegments: in.KeepSegments != nil && *in.KeepSegments, OverwriteSegments: in.KeepSegments != nil && !*in.KeepSegments})
 	if err != nil {
 		return nil, err
 	}

@@ -55,7 +55,6 @@ var warningChecks = []warningCheck{
 	(*Checker).defaultPolicyWarnings,
 	(*Checker).clientWarnings,
 	(*Checker).approverWarnings,
-	(*Checker).promotionWarnings,
 	(*Checker).rollbackWarnings,
 }
 

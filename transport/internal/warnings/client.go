@@ -141,7 +141,6 @@ func (checker *Checker) Review(ctx context.Context, preview *changereview.Previe
 			env,
 			writeIntent{isFromFiles: c.Files},
 		),
-		undoneWriteWarnings(state, env, c, false).Limit(maxReviewedDrift, moreUndoneWrites),
 	)
 	return deferCommands(warnings, editableID(c), c.StartTime() != 0)
 }

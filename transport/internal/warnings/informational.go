@@ -37,9 +37,6 @@ func markInformational(list problem.List, env *fsm.Environment, intent writeInte
 	return list
 }
 
-// isInformationalUndo decides for a write that a promotion undoes. While the promotion is reviewed, its item names the newest such write.
-func isInformationalUndo(isNewest, isExecuted bool) bool { return isNewest && !isExecuted }
-
 // isInformationalKept decides for a write that an apply keeps. It is shown if it can hide what the commit changes in the same item.
 func isInformationalKept(it drift.Item, w drift.Write, isWritten bool) bool {
 	canHideEdit := func(v drift.Value) bool {

@@ -442,6 +442,7 @@ test("promotions: promote ten flags in 4 steps, then revert", async (t) => {
   // An earlier test has deleted flags in staging, and Select all does not undo that.
   for (const deleted of await page.getByRole("group", { name: "Newer in staging" }).getByRole("checkbox").all()) {
     await deleted.check();
+    await page.getByLabel("Force an equal copy").check();
   }
   await click(page.getByRole("button", { name: "Promote", exact: true }));
   await page.getByText("staging is up to date with dev").waitFor();

@@ -164,10 +164,7 @@ test("promotions: one source feeds two regions", async (t) => {
     await assertMarked(page, [], ["bob"]);
     await assertAccessible(page);
     await page.getByLabel("Promote search").check();
-    await button(page, "Promote").click();
-    await page.getByRole("alert").getByText("only segments differ").waitFor();
-    await page.getByLabel("Replace testers").check();
-    await page.locator(".effect", { hasText: /Replaces the members of segment testers/ }).waitFor();
+    await page.getByText("It gets what dev has changed since its last promotion").waitFor();
     await button(page, "Promote").click();
     await page.getByText("eu is up to date with dev").waitFor();
     assert.deepEqual((await hoist.call("SegmentService/Get", { environment: "eu", key: "testers" })).state.segment.include, ["ann", "bob"]);

@@ -202,7 +202,7 @@ test("promotions: Select all leaves out what would undo an edit in the target", 
   const selected = await Promise.all(["banner", "hotfix", "tax"].map((key) => page.getByLabel(`Promote ${key}`).isChecked()));
   assert.deepEqual(selected, [true, false, false]);
   const held = page.getByRole("group", { name: "Newer in staging" });
-  await held.getByText("Undoes a newer edit in staging by admin").waitFor();
+  await held.getByText(/^Unless forced, flag hotfix .* staging/).waitFor();
   await held.getByText("Changed last in dev by admin").waitFor();
   await page.locator(".candidates > li", { hasText: "banner" }).locator(".effect").waitFor();
   assert.equal(await page.getByRole("group", { name: "Only segments differ" }).getByLabel("Promote pilot").isChecked(), false);
@@ -213,6 +213,7 @@ test("promotions: Select all leaves out what would undo an edit in the target", 
   await button(page, "Promote").click();
   await page.getByRole("heading", { name: "Promote 3 of 6 flags" }).waitFor();
   await held.getByLabel("Promote tax").check();
+  await page.getByLabel("Force an equal copy").check();
   await page.locator(".dialog .effect", { hasText: "tax" }).waitFor();
   await assertAccessible(page, "list-promote");
   await button(page.getByRole("dialog"), "Propose").click();

@@ -27,6 +27,12 @@ export interface Candidate {
 /** ownItem returns the item of the flag itself, or undefined if only its segments differ. */
 export const ownItem = (c: Candidate): ChangedItemJson | undefined => c.items.find((item) => item.kind !== "segment");
 
+/** isLeftOut reports whether only a forced promotion writes the item of a comparison. */
+export const isLeftOut = (item: ChangedItemJson | undefined): boolean => Boolean(item?.kept && !item.merged);
+
+/** asMerged returns the item of a comparison as a promotion that is not forced writes it. */
+export const asMerged = (item: ChangedItemJson): ChangedItemJson => (item.merged ? { ...item, after: item.merged } : item);
+
 /** The target has a segment with this item's key, and its definition differs. */
 const isExistingSegment = (item: ChangedItemJson) => item.kind === "segment" && item.change === "modified";
 
@@ -53,9 +59,15 @@ export function describeMembers({ include = [], exclude = [], rules = [], by }: 
 export const laterTargets = (all: EnvironmentJson[], source: string, target: string): string[] =>
   targetsOf(all, target).filter((key) => key !== source && !targetsOf(all, source).includes(key));
 
-/** promotedItems returns the items of the picked flags, without the segments that the target keeps. */
-export const promotedItems = (picked: Candidate[], replaced: string[]): ChangedItemJson[] =>
-  [...new Set(picked.flatMap((c) => c.items))].filter((item) => !isExistingSegment(item) || replaced.includes(item.key ?? ""));
+/** promotedItems returns the items that a promotion of the picked flags writes. Even a forced one copies only the replaced segments. */
+export function promotedItems(picked: Candidate[], replaced: string[], force = false): ChangedItemJson[] {
+  return [...new Set(picked.flatMap((c) => c.items))].flatMap((item) => {
+    if (isExistingSegment(item) ? replaced.includes(item.key ?? "") : force) {
+      return [{ ...item, kept: undefined }];
+    }
+    return isLeftOut(item) || (force && isExistingSegment(item)) ? [] : [asMerged(item)];
+  });
+}
 
 /**
  * groupItems assigns the items of a comparison to the source's flags. A flag is also a candidate if only one of its segments differs. The

@@ -94,7 +94,7 @@ func (p promotionClient) deleteSchedules(env string) {
 	require.NoError(p.t, err)
 }
 
-// Imports real environments branch by branch. The diffs must match the known ones, a full promotion must leave no diff, and its rollback
+// Imports real environments branch by branch. The diffs must match the known ones, a forced promotion must leave no diff, and its rollback
 // must restore the previous state.
 func TestPromotion_BetweenRealEnvironments_Long(t *testing.T) {
 	trees := realConfigurationsDir(t)
@@ -141,7 +141,7 @@ func TestPromotion_BetweenRealEnvironments_Long(t *testing.T) {
 				Validation          struct{ Findings []any }
 			}
 			p.callAs("ann", "POST", "/promotions",
-				`{"promotionType":"FULL","sourceEnvironment":"`+source+`","targetEnvironment":"`+target+`"}`, &made)
+				`{"promotionType":"FULL","force":true,"sourceEnvironment":"`+source+`","targetEnvironment":"`+target+`"}`, &made)
 			at := "/promotions/" + made.PromotionID
 			p.callAs("ann", "POST", at+"/validate", "", &made)
 			require.Equal(t, "VALIDATED", made.Status, made.Validation.Findings)

@@ -152,7 +152,7 @@ func TestPromotionCreate_ExecuteWarnsFirst(t *testing.T) {
 		"an edit in the target": {
 			[]string{"flag", "set", "checkout", "-e", "staging", "--split", "on=5%,off=95%"},
 			failure.ExitDone,
-			"warning: the promotion undoes the write to flag checkout in staging by admin",
+			"info kept: flag checkout keeps its own values in staging: the default is on 5% / off 95% (by admin)",
 		},
 		"a freeze": {
 			[]string{"env", "freeze", "-e", "staging", "--reason", "black friday"},

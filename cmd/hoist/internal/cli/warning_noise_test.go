@@ -34,22 +34,6 @@ func TestWarnings_AdviseNoImmediateWriteForALaterOne(t *testing.T) {
 		"flag set pay --off on --change later"), "hoist flag kill")
 }
 
-func TestWarnings_NameEachUndoneSegmentWrite(t *testing.T) {
-	t.Parallel()
-	startDevServer(t)
-	const promote = "promotion create dev staging --flag reports --execute"
-	outputOfLines(t, "env policy staging --approvals 0", "segment set pilot --include ann", "flag create reports --enabled --default off")
-	mustRun(t, "flag", "rule", "add", "reports", "--if", "segment pilot", "--then", "on")
-	printed := outputOfLines(t, promote, "segment add pilot one -e staging --comment first",
-		"segment add pilot two -e staging --comment second", promote)
-	require.Regexp(t, `these writes to segment pilot in staging:\n  by .*"second"\)\n  by .*"first"\)\n  to restore them`, printed)
-	require.Equal(t, 1, strings.Count(printed, "off instead of on"))
-
-	printed = outputOfLines(t, "segment add pilot three -e staging --comment third", "segment add pilot bob", promote)
-	require.Contains(t, printed, `("third")`, "a later edit in the source does not hide it")
-	require.NotContains(t, outputOfLines(t, "segment remove pilot bob", promote), "undoes")
-}
-
 func TestWarnings_GroupOverwrittenWrites(t *testing.T) {
 	t.Parallel()
 	startDevServer(t)

@@ -613,8 +613,12 @@ type ChangedItem struct {
 	Times []*NamedTime `protobuf:"bytes,41,rep,name=times,proto3" json:"times,omitempty"`
 	// In a comparison or an open promotion: the last write to the item in either environment.
 	LastWrite *ItemWrite `protobuf:"bytes,12,opt,name=last_write,json=lastWrite,proto3" json:"last_write,omitempty"`
-	// Likewise: the newest write in the target that promoting the item would undo, if it is newer than the source's change of that field.
-	UndoneWrite   *ItemWrite `protobuf:"bytes,13,opt,name=undone_write,json=undoneWrite,proto3" json:"undone_write,omitempty"`
+	// In a forced promotion: the newest write in the target that the item undoes, if it is newer than the source's change of that field.
+	UndoneWrite *ItemWrite `protobuf:"bytes,13,opt,name=undone_write,json=undoneWrite,proto3" json:"undone_write,omitempty"`
+	// In a comparison: what the target keeps of the item, and why, unless the promotion is forced. Empty if the item is copied.
+	Kept string `protobuf:"bytes,14,opt,name=kept,proto3" json:"kept,omitempty"`
+	// With kept: JSON of the definition that a promotion writes instead of after. Empty if it leaves the item out.
+	Merged        []byte `protobuf:"bytes,15,opt,name=merged,proto3" json:"merged,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -743,6 +747,20 @@ func (x *ChangedItem) GetLastWrite() *ItemWrite {
 func (x *ChangedItem) GetUndoneWrite() *ItemWrite {
 	if x != nil {
 		return x.UndoneWrite
+	}
+	return nil
+}
+
+func (x *ChangedItem) GetKept() string {
+	if x != nil {
+		return x.Kept
+	}
+	return ""
+}
+
+func (x *ChangedItem) GetMerged() []byte {
+	if x != nil {
+		return x.Merged
 	}
 	return nil
 }
@@ -1500,7 +1518,7 @@ const file_hoist_v1_change_proto_rawDesc = "" +
 	"\rChangeBlocker\x12\x12\n" +
 	"\x04code\x18\x01 \x01(\tR\x04code\x12\x18\n" +
 	"\amessage\x18\x02 \x01(\tR\amessage\x12)\n" +
-	"\x06detail\x18\x03 \x01(\v2\x11.hoist.v1.ProblemR\x06detail\"\xde\x03\n" +
+	"\x06detail\x18\x03 \x01(\v2\x11.hoist.v1.ProblemR\x06detail\"\x8a\x04\n" +
 	"\vChangedItem\x12\x12\n" +
 	"\x04kind\x18\x01 \x01(\tR\x04kind\x12\x10\n" +
 	"\x03key\x18\x02 \x01(\tR\x03key\x12\x16\n" +
@@ -1518,7 +1536,9 @@ const file_hoist_v1_change_proto_rawDesc = "" +
 	"\x05times\x18) \x03(\v2\x13.hoist.v1.NamedTimeR\x05times\x122\n" +
 	"\n" +
 	"last_write\x18\f \x01(\v2\x13.hoist.v1.ItemWriteR\tlastWrite\x126\n" +
-	"\fundone_write\x18\r \x01(\v2\x13.hoist.v1.ItemWriteR\vundoneWrite\"\xae\x01\n" +
+	"\fundone_write\x18\r \x01(\v2\x13.hoist.v1.ItemWriteR\vundoneWrite\x12\x12\n" +
+	"\x04kept\x18\x0e \x01(\tR\x04kept\x12\x16\n" +
+	"\x06merged\x18\x0f \x01(\fR\x06merged\"\xae\x01\n" +
 	"\tItemWrite\x12 \n" +
 	"\venvironment\x18\x01 \x01(\tR\venvironment\x12*\n" +
 	"\x02at\x18\x02 \x01(\v2\x1a.google.protobuf.TimestampR\x02at\x12\x1f\n" +

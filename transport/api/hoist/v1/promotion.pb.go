@@ -22,7 +22,7 @@ const (
 	_ = protoimpl.EnforceVersion(protoimpl.MaxVersion - 20)
 )
 
-// Promotion is a copy of definitions from a source environment to a target environment.
+// Promotion carries what a source environment has changed to a target environment, which keeps its own edits.
 type Promotion struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	Id    string                 `protobuf:"bytes,1,opt,name=id,proto3" json:"id,omitempty"`
@@ -76,8 +76,10 @@ type Promotion struct {
 	// ID of the open change request that rolls it back, if any.
 	RollbackChangeId string `protobuf:"bytes,33,opt,name=rollback_change_id,json=rollbackChangeId,proto3" json:"rollback_change_id,omitempty"`
 	// As in CreatePromotionRequest.
-	KeepSegments    bool     `protobuf:"varint,34,opt,name=keep_segments,json=keepSegments,proto3" json:"keep_segments,omitempty"`
-	ReplaceSegments []string `protobuf:"bytes,35,rep,name=replace_segments,json=replaceSegments,proto3" json:"replace_segments,omitempty"`
+	KeepSegments      bool     `protobuf:"varint,34,opt,name=keep_segments,json=keepSegments,proto3" json:"keep_segments,omitempty"`
+	ReplaceSegments   []string `protobuf:"bytes,35,rep,name=replace_segments,json=replaceSegments,proto3" json:"replace_segments,omitempty"`
+	OverwriteSegments bool     `protobuf:"varint,44,opt,name=overwrite_segments,json=overwriteSegments,proto3" json:"overwrite_segments,omitempty"`
+	Force             bool     `protobuf:"varint,45,opt,name=force,proto3" json:"force,omitempty"`
 	// While it is scheduled: as in Change.written_flags.
 	WrittenFlags []string `protobuf:"bytes,36,rep,name=written_flags,json=writtenFlags,proto3" json:"written_flags,omitempty"`
 	// What executing it now would do to users, what it did, or what its requested rollback would do. Only Get sets it.
@@ -372,6 +374,20 @@ func (x *Promotion) GetReplaceSegments() []string {
 	return nil
 }
 
+func (x *Promotion) GetOverwriteSegments() bool {
+	if x != nil {
+		return x.OverwriteSegments
+	}
+	return false
+}
+
+func (x *Promotion) GetForce() bool {
+	if x != nil {
+		return x.Force
+	}
+	return false
+}
+
 func (x *Promotion) GetWrittenFlags() []string {
 	if x != nil {
 		return x.WrittenFlags
@@ -485,12 +501,12 @@ func (x *PromotionValidation) GetFindings() []*PromotionFinding {
 	return nil
 }
 
-// PromotionFinding is an error or warning from validation. Only errors make a promotion invalid.
+// PromotionFinding is an error, a warning or a remark from validation. Only errors make a promotion invalid.
 type PromotionFinding struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// error or warning.
+	// error, warning or info.
 	Severity string `protobuf:"bytes,1,opt,name=severity,proto3" json:"severity,omitempty"`
-	// For example dependency-missing, exposure-active, drift, freeze, pipeline, item-missing.
+	// For example dependency-missing, exposure-active, conflict, kept, freeze, pipeline, item-missing.
 	Code          string `protobuf:"bytes,2,opt,name=code,proto3" json:"code,omitempty"`
 	Kind          string `protobuf:"bytes,3,opt,name=kind,proto3" json:"kind,omitempty"`
 	Key           string `protobuf:"bytes,4,opt,name=key,proto3" json:"key,omitempty"`
@@ -577,11 +593,15 @@ type CreatePromotionRequest struct {
 	Validate bool `protobuf:"varint,8,opt,name=validate,proto3" json:"validate,omitempty"`
 	// Leaves the segments that the target already has as they are. Segments that the target lacks are still created.
 	KeepSegments bool `protobuf:"varint,9,opt,name=keep_segments,json=keepSegments,proto3" json:"keep_segments,omitempty"`
-	// With keep_segments: the keys of segments that are promoted nevertheless.
-	ReplaceSegments []string      `protobuf:"bytes,10,rep,name=replace_segments,json=replaceSegments,proto3" json:"replace_segments,omitempty"`
-	Write           *WriteOptions `protobuf:"bytes,15,opt,name=write,proto3" json:"write,omitempty"`
-	unknownFields   protoimpl.UnknownFields
-	sizeCache       protoimpl.SizeCache
+	// The keys of segments that are copied with all their members, even with keep_segments.
+	ReplaceSegments []string `protobuf:"bytes,10,rep,name=replace_segments,json=replaceSegments,proto3" json:"replace_segments,omitempty"`
+	// Copies every promoted segment with all its members.
+	OverwriteSegments bool `protobuf:"varint,11,opt,name=overwrite_segments,json=overwriteSegments,proto3" json:"overwrite_segments,omitempty"`
+	// Makes the selected items equal to those of the source, so that the target loses its own edits.
+	Force         bool          `protobuf:"varint,12,opt,name=force,proto3" json:"force,omitempty"`
+	Write         *WriteOptions `protobuf:"bytes,15,opt,name=write,proto3" json:"write,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
 }
 
 func (x *CreatePromotionRequest) Reset() {
@@ -684,6 +704,20 @@ func (x *CreatePromotionRequest) GetReplaceSegments() []string {
 	return nil
 }
 
+func (x *CreatePromotionRequest) GetOverwriteSegments() bool {
+	if x != nil {
+		return x.OverwriteSegments
+	}
+	return false
+}
+
+func (x *CreatePromotionRequest) GetForce() bool {
+	if x != nil {
+		return x.Force
+	}
+	return false
+}
+
 func (x *CreatePromotionRequest) GetWrite() *WriteOptions {
 	if x != nil {
 		return x.Write
@@ -694,7 +728,7 @@ func (x *CreatePromotionRequest) GetWrite() *WriteOptions {
 type CreatePromotionResponse struct {
 	state     protoimpl.MessageState `protogen:"open.v1"`
 	Promotion *Promotion             `protobuf:"bytes,1,opt,name=promotion,proto3" json:"promotion,omitempty"`
-	// Warnings about selection lists that the promotion type ignores.
+	// Always empty.
 	Warnings      []string `protobuf:"bytes,2,rep,name=warnings,proto3" json:"warnings,omitempty"`
 	Receipt       *Receipt `protobuf:"bytes,15,opt,name=receipt,proto3" json:"receipt,omitempty"`
 	unknownFields protoimpl.UnknownFields
@@ -1456,7 +1490,7 @@ var File_hoist_v1_promotion_proto protoreflect.FileDescriptor
 
 const file_hoist_v1_promotion_proto_rawDesc = "" +
 	"\n" +
-	"\x18hoist/v1/promotion.proto\x12\bhoist.v1\x1a\x1fgoogle/protobuf/timestamp.proto\x1a\x15hoist/v1/change.proto\x1a\x15hoist/v1/common.proto\"\x8f\r\n" +
+	"\x18hoist/v1/promotion.proto\x12\bhoist.v1\x1a\x1fgoogle/protobuf/timestamp.proto\x1a\x15hoist/v1/change.proto\x1a\x15hoist/v1/common.proto\"\xd4\r\n" +
 	"\tPromotion\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12\x16\n" +
 	"\x06status\x18\x02 \x01(\tR\x06status\x12-\n" +
@@ -1500,7 +1534,9 @@ const file_hoist_v1_promotion_proto_rawDesc = "" +
 	"\rmissing_teams\x18  \x03(\tR\fmissingTeams\x12,\n" +
 	"\x12rollback_change_id\x18! \x01(\tR\x10rollbackChangeId\x12#\n" +
 	"\rkeep_segments\x18\" \x01(\bR\fkeepSegments\x12)\n" +
-	"\x10replace_segments\x18# \x03(\tR\x0freplaceSegments\x12#\n" +
+	"\x10replace_segments\x18# \x03(\tR\x0freplaceSegments\x12-\n" +
+	"\x12overwrite_segments\x18, \x01(\bR\x11overwriteSegments\x12\x14\n" +
+	"\x05force\x18- \x01(\bR\x05force\x12#\n" +
 	"\rwritten_flags\x18$ \x03(\tR\fwrittenFlags\x12(\n" +
 	"\x06effect\x18( \x01(\v2\x10.hoist.v1.EffectR\x06effect\x12:\n" +
 	"\x0fwarning_details\x18) \x03(\v2\x11.hoist.v1.ProblemR\x0ewarningDetails\x12G\n" +
@@ -1517,7 +1553,7 @@ const file_hoist_v1_promotion_proto_rawDesc = "" +
 	"\x04code\x18\x02 \x01(\tR\x04code\x12\x12\n" +
 	"\x04kind\x18\x03 \x01(\tR\x04kind\x12\x10\n" +
 	"\x03key\x18\x04 \x01(\tR\x03key\x12\x18\n" +
-	"\amessage\x18\x05 \x01(\tR\amessage\"\xaa\x03\n" +
+	"\amessage\x18\x05 \x01(\tR\amessage\"\xef\x03\n" +
 	"\x16CreatePromotionRequest\x12-\n" +
 	"\x12source_environment\x18\x01 \x01(\tR\x11sourceEnvironment\x12-\n" +
 	"\x12target_environment\x18\x02 \x01(\tR\x11targetEnvironment\x12%\n" +
@@ -1530,7 +1566,9 @@ const file_hoist_v1_promotion_proto_rawDesc = "" +
 	"\bvalidate\x18\b \x01(\bR\bvalidate\x12#\n" +
 	"\rkeep_segments\x18\t \x01(\bR\fkeepSegments\x12)\n" +
 	"\x10replace_segments\x18\n" +
-	" \x03(\tR\x0freplaceSegments\x12,\n" +
+	" \x03(\tR\x0freplaceSegments\x12-\n" +
+	"\x12overwrite_segments\x18\v \x01(\bR\x11overwriteSegments\x12\x14\n" +
+	"\x05force\x18\f \x01(\bR\x05force\x12,\n" +
 	"\x05write\x18\x0f \x01(\v2\x16.hoist.v1.WriteOptionsR\x05write\"\x95\x01\n" +
 	"\x17CreatePromotionResponse\x121\n" +
 	"\tpromotion\x18\x01 \x01(\v2\x13.hoist.v1.PromotionR\tpromotion\x12\x1a\n" +

@@ -58,8 +58,8 @@ function Description({ item }: { item: ChangedItemJson }) {
   );
 }
 
-/** LastWrites states which environment changed the item of a promotion last, and which write in the target the promotion undoes. */
-export function LastWrites({ item: { lastWrite: last, undoneWrite: undone } }: { item: ChangedItemJson }) {
+/** LastWrites states which environment changed the item of a promotion last, and what the promotion undoes or keeps in the target. */
+export function LastWrites({ item: { lastWrite: last, undoneWrite: undone, kept } }: { item: ChangedItemJson }) {
   const describe = ({ environment, by, at, reason }: ItemWriteJson) => (
     <>
       in {environment} by {actorName(by)}, <When at={at} />
@@ -73,6 +73,7 @@ export function LastWrites({ item: { lastWrite: last, undoneWrite: undone } }: {
   return (
     <>
       {last && last.environment !== undone?.environment && <span class="last-write">Changed last {describe(last)}</span>}
+      {kept && <span class="last-write">Unless forced, {kept}.</span>}
       {undone && (
         <span class="last-write undone">
           Undoes {undone.rollback ? "a rollback" : last?.environment === undone.environment ? "a newer edit" : "an edit"} {describe(undone)}
@@ -119,7 +120,7 @@ function Differences({ item, env, linked = true, compared }: Options & { item: C
           <KilledBy kill={kill} />
         </p>
       )}
-      {item.undoneWrite && (
+      {(item.undoneWrite || item.kept) && (
         <p>
           <LastWrites item={item} />
         </p>

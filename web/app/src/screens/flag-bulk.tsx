@@ -22,7 +22,7 @@ import { environments, flags } from "../store";
 import { dryRunAt, isProtected, reportWriteAt, write, writeAt } from "../write";
 import { ItemList } from "./differences";
 import { WriteEffect, namingFlags } from "./effect";
-import { type CheckedFlags, checkFlags, promote, PromotionEffect, SegmentChoice } from "./promote";
+import { type CheckedFlags, checkFlags, ForceChoice, promote, PromotionEffect, SegmentChoice } from "./promote";
 import { blockReason, HeldCandidates, holdReason, plansNotPromoted } from "./promotion-candidates";
 import { servesFeature } from "./draft-reach";
 
@@ -241,6 +241,7 @@ export function promoteFlags(source: string, keys: string[], done: () => void, p
   const target = signal(preselected ?? targets[0] ?? "");
   const result = signal<Partial<CheckedFlags> & { error?: string }>({});
   const replaced = signal<string[]>([]);
+  const force = signal(false);
   /** The flags that are not ready, and that the user has selected nevertheless. */
   const confirmed = signal<string[]>([]);
   const confirm = (chosen: string[], on: boolean) =>
@@ -254,6 +255,7 @@ export function promoteFlags(source: string, keys: string[], done: () => void, p
     const requested = target.value;
     result.value = {};
     replaced.value = [];
+    force.value = false;
     confirmed.value = [];
     const loaded = await checkFlags(source, requested, keys).catch((e: unknown) => ({ error: errorText(e) }));
     if (target.value === requested) {
@@ -271,7 +273,7 @@ export function promoteFlags(source: string, keys: string[], done: () => void, p
         </p>
       );
     }
-    const selection = { comparison, picked: picked(), replaced: replaced.value };
+    const selection = { comparison, picked: picked(), replaced: replaced.value, force: force.value };
     const differing = new Set(candidates.map((c) => c.key));
     const skipped = keys.filter((key) => !differing.has(key));
     const list = { source, target: target.value, allowed: true, failures, selected: new Set(confirmed.value), select: confirm };
@@ -279,6 +281,7 @@ export function promoteFlags(source: string, keys: string[], done: () => void, p
       <>
         <HeldCandidates of={candidates} heading="h3" {...list} />
         <SegmentChoice of={selection} change={(segments) => (replaced.value = segments)} />
+        <ForceChoice of={selection} change={(isForced) => (force.value = isForced)} />
         {skipped.length > 0 && (
           <ul class="facts">
             <Fact icon="minus">
@@ -287,7 +290,7 @@ export function promoteFlags(source: string, keys: string[], done: () => void, p
           </ul>
         )}
         {picked().length > 0 && picked().length < candidates.length && <h3>Changes to promote</h3>}
-        <ItemList items={promotedItems(picked(), replaced.value)} env={target.value} linked={false} />
+        <ItemList items={promotedItems(picked(), replaced.value, force.value)} env={target.value} linked={false} />
       </>
     );
   };
@@ -299,7 +302,7 @@ export function promoteFlags(source: string, keys: string[], done: () => void, p
     },
     effect: () =>
       result.value.comparison && (
-        <PromotionEffect of={{ comparison: result.value.comparison, picked: picked(), replaced: replaced.value }} />
+        <PromotionEffect of={{ comparison: result.value.comparison, picked: picked(), replaced: replaced.value, force: force.value }} />
       ),
     text: `The flags change in one write, which you can revert. ${plansNotPromoted}`,
     field: { label: "Reason" },
@@ -336,7 +339,7 @@ export function promoteFlags(source: string, keys: string[], done: () => void, p
         throw new Error(denied ?? (comparison ? empty : "Wait for the comparison, then submit again."));
       }
       try {
-        toast.value = { text: await promote({ comparison, picked: picked(), replaced: replaced.value }, reason) };
+        toast.value = { text: await promote({ comparison, picked: picked(), replaced: replaced.value, force: force.value }, reason) };
       } catch (e) {
         await compare();
         throw e;

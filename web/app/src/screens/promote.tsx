@@ -2,7 +2,7 @@
 import { signal } from "@preact/signals";
 import { useMemo, useState } from "preact/hooks";
 import { navigate, screen } from "../address";
-import { api, ApiError } from "../api";
+import { api } from "../api";
 import type { ChangedItemJson } from "../api/hoist/v1/change_pb";
 import type { FlagJson, ListFlagsResponseJson } from "../api/hoist/v1/flag_pb";
 import type { CreatePromotionRequestJson, PromotionJson } from "../api/hoist/v1/promotion_pb";
@@ -19,7 +19,16 @@ import { LoadState } from "../parts/load-state";
 import { missingRole } from "../permissions";
 import { warningsOf } from "../problems";
 import { targetsOf } from "../promotion-paths";
-import { type Candidate, describeMembers, differingSegments, findRepeatedFailures, groupItems, promotedItems } from "../promotion-plan";
+import {
+  type Candidate,
+  describeMembers,
+  differingSegments,
+  findRepeatedFailures,
+  groupItems,
+  isLeftOut,
+  ownItem,
+  promotedItems,
+} from "../promotion-plan";
 import { environments } from "../store";
 import { write } from "../write";
 import { ItemList, LastWrites } from "./differences";
@@ -56,32 +65,31 @@ export async function loadComparison(source: string, target: string): Promise<Co
   return { source, target, sourceRevision, targetRevision, ...groupItems(items, flags, segments) };
 }
 
-/** Selection is what a promotion copies: the picked flags, and of the target's existing segments only those in replaced. */
+/** Selection is what a promotion carries: the changes of the picked flags and their segments. The segments in replaced are copied. */
 export interface Selection {
   comparison: Comparison;
   picked: Candidate[];
   replaced: string[];
+  /** The flags become equal to those of the source. */
+  force?: boolean;
 }
 
-async function createPromotion({ comparison, picked, replaced }: Selection, more: CreatePromotionRequestJson = {}) {
+function createPromotion({ comparison, picked, replaced, force }: Selection, more: CreatePromotionRequestJson = {}) {
   const keys = (kind: string) => picked.filter((c) => c.kind === kind).map((c) => c.key);
   const segments = differingSegments(picked).map((item) => item.key ?? "");
   const replaceSegments = segments.filter((key) => replaced.includes(key));
-  const request = {
+  const mergesSegment = (item: ChangedItemJson) => !isLeftOut(item) && !replaced.includes(item.key ?? "");
+  return write("PromotionService/Create", {
     sourceEnvironment: comparison.source,
     targetEnvironment: comparison.target,
     promotionType: "SELECTIVE",
     flagIds: keys("flag"),
     configIds: keys("config"),
+    keepSegments: force || !differingSegments(picked).some(mergesSegment),
+    replaceSegments,
+    force,
     validate: true,
     ...more,
-  };
-  return write("PromotionService/Create", { ...request, keepSegments: true, replaceSegments }).catch((e: unknown) => {
-    // A cluster that runs state version 5 rejects the option. Without it the diff is the same, unless a segment is to be kept.
-    if (e instanceof ApiError && e.code === "INVALID" && replaceSegments.length === segments.length) {
-      return write("PromotionService/Create", request);
-    }
-    throw e;
   });
 }
 
@@ -114,6 +122,7 @@ export function usePromotionEffect(of: Selection | undefined) {
     comparison?.target,
     picked.map((c) => c.key).join(),
     replaced.join(),
+    of?.force,
     comparison?.sourceRevision,
     comparison?.targetRevision,
   ];
@@ -170,13 +179,14 @@ export function KeptSegments({ promotion }: { promotion: PromotionJson }) {
 }
 
 /** SegmentChoice offers the segments whose members differ between the two environments. */
-export function SegmentChoice({ of: { comparison, picked, replaced }, change }: { of: Selection; change: (replaced: string[]) => void }) {
+export function SegmentChoice({ of, change }: { of: Selection; change: (replaced: string[]) => void }) {
+  const { comparison, picked, replaced, force } = of;
   const segments = differingSegments(picked).map((item) => ({ key: item.key ?? "", item }));
   return segments.length === 0 ? null : (
     <fieldset class="stack segment-choice">
       <legend class="label">Segments that differ</legend>
       <p class="small muted">
-        They keep their members in {comparison.target}, unless you replace them with those of {comparison.source}.
+        They keep their own members in {comparison.target}, unless you replace them with those of {comparison.source}.
       </p>
       {segments.map(({ key, item }) => (
         <div key={key}>
@@ -189,10 +199,22 @@ export function SegmentChoice({ of: { comparison, picked, replaced }, change }: 
             Replace {key}
           </label>
           <SegmentMembers item={item} source={comparison.source} target={comparison.target} />
+          {!force && !isLeftOut(item) && !replaced.includes(key) && (
+            <p class="small">It gets what {comparison.source} has changed since its last promotion.</p>
+          )}
         </div>
       ))}
     </fieldset>
   );
+}
+
+/** ForceChoice offers an equal copy if the target has its own edits of the picked flags. */
+export function ForceChoice({ of: { picked, force }, change }: { of: Selection; change: (force: boolean) => void }) {
+  return force || picked.some((c) => ownItem(c)?.kept) ? (
+    <label class="inline">
+      <input type="checkbox" checked={Boolean(force)} onChange={(e) => change(e.currentTarget.checked)} /> Force an equal copy
+    </label>
+  ) : null;
 }
 
 /** keptStartTime returns the start time that the replacement of a promotion takes over, unless it has passed. */
@@ -234,9 +256,13 @@ export async function confirmCreated(created: PromotionJson, edited?: PromotionJ
 
 /** promote creates a promotion and returns the outcome. It executes it if it needs no approval and both environments are as compared. */
 export async function promote(selection: Selection, notes: string, edited?: PromotionJson): Promise<string> {
-  const { comparison, picked, replaced } = selection;
+  const { comparison, picked, replaced, force } = selection;
   const { source, target, sourceRevision, targetRevision } = comparison;
-  if (promotedItems(picked, replaced).length === 0) {
+  const leftOut = force ? undefined : picked.find((c) => isLeftOut(ownItem(c)) && promotedItems([c], replaced).length === 0);
+  if (leftOut) {
+    throw new Error(`Not promoted: ${ownItem(leftOut)?.kept}. Deselect it, or force an equal copy.`);
+  }
+  if (promotedItems(picked, replaced, force).length === 0) {
     throw new Error(`Nothing would change in ${target}: only segments differ. Select a segment to replace its members.`);
   }
   const options = keptOptions(edited);
@@ -269,7 +295,7 @@ function confirmTargets(first: Selection, others: CheckedFlags[], notes: string,
     selection: signal<Selection>(selection),
     outcome: "",
   }));
-  const itemsOf = ({ picked, replaced }: Selection) => promotedItems(picked, replaced);
+  const itemsOf = ({ picked, replaced, force }: Selection) => promotedItems(picked, replaced, force);
   const needsApproval = (env: string) => Boolean(policyOf(env)?.requiredApprovals);
   openDialog({
     title: `Promote to ${counted(plans.length, "environment")}?`,
@@ -310,12 +336,13 @@ function confirmTargets(first: Selection, others: CheckedFlags[], notes: string,
 interface Props {
   selection: Selection;
   setReplaced: (segments: string[]) => void;
+  setForce: (force: boolean) => void;
   /** The promotion that the form replaces. */
   edited?: PromotionJson;
   done: () => void;
 }
 
-export function PromoteForm({ selection, setReplaced, edited, done }: Props) {
+export function PromoteForm({ selection, setReplaced, setForce, edited, done }: Props) {
   const { comparison, picked } = selection;
   const { source, target } = comparison;
   const [reason, setReason] = useState(edited?.notes ?? "");
@@ -327,6 +354,7 @@ export function PromoteForm({ selection, setReplaced, edited, done }: Props) {
   const finish = () => {
     setReason("");
     setReplaced([]);
+    setForce(false);
     done();
   };
   const submit = async (e: Event) => {
@@ -357,6 +385,7 @@ export function PromoteForm({ selection, setReplaced, edited, done }: Props) {
     <form class="panel stack promote-form" onSubmit={submit}>
       <h2>{heading}</h2>
       <SegmentChoice of={selection} change={setReplaced} />
+      <ForceChoice of={selection} change={setForce} />
       {edited?.allowed?.includes("cancel") && (
         <p class="small muted">
           This replaces <a href={screen({ review: edited.id })}>the edited promotion</a> and its approvals.

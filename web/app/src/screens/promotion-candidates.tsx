@@ -6,7 +6,7 @@ import { decodeRecord, summarizeDiff, withoutRanges } from "../diff";
 import { Disclosure } from "../parts/disclosure";
 import { usePaged } from "../parts/paged";
 import { describeWarning } from "../problems";
-import { type Candidate, ownItem, promotedItems } from "../promotion-plan";
+import { asMerged, type Candidate, isLeftOut, ownItem, promotedItems } from "../promotion-plan";
 import { flags, rolloutsOf } from "../store";
 import { ItemList, LastWrites } from "./differences";
 import { rowSentence } from "../effect-text";
@@ -27,7 +27,7 @@ export type Failures = ReadonlyMap<string, ProblemJson>;
 
 /** holdReason returns why a flag is promoted only if the user selects it individually, or undefined if it is ready. */
 export function holdReason(c: Candidate, target: string, failures: Failures | undefined): "newer" | "segments" | undefined {
-  if (blockReason(target, c.key) || failures?.has(c.key) || ownItem(c)?.undoneWrite) {
+  if (blockReason(target, c.key) || failures?.has(c.key) || (isLeftOut(ownItem(c)) && promotedItems([c], []).length === 0)) {
     return "newer";
   }
   return promotedItems([c], []).length === 0 ? "segments" : undefined;
@@ -36,9 +36,10 @@ export function holdReason(c: Candidate, target: string, failures: Failures | un
 /** Summary names the changes of a row. */
 function Summary({ candidate }: { candidate: Candidate }) {
   const changes = useMemo(() => {
-    const own = ownItem(candidate);
+    const compared = ownItem(candidate);
+    const own = compared && asMerged(compared);
     const segments = candidate.items
-      .filter((i) => i !== own)
+      .filter((i) => i !== compared)
       .map((i) => `Segment ${i.key} ${i.change === "added" ? "created" : "differs"}`);
     const created = own && !own.before ? decodeRecord<FlagJson>(own.after) : undefined;
     if (created && created.kind !== "config") {
@@ -131,7 +132,7 @@ export function Candidates({ of: all, source, target, allowed, failures, effect,
                 actions={
                   blocked ? <span class="muted">{blocked}</span> : failure && <span class="badge wait">Failed before in {target}</span>
                 }
-                details={() => <ItemList items={c.items.map((item) => ({ ...item, undoneWrite: undefined }))} env={source} compared />}
+                details={() => <ItemList items={c.items.map((item) => ({ ...asMerged(item), kept: undefined }))} env={source} compared />}
               />
             </li>
           );
@@ -145,7 +146,7 @@ export function Candidates({ of: all, source, target, allowed, failures, effect,
 /** HeldCandidates lists the candidates that are not ready, grouped by their reason. */
 export function HeldCandidates({ of: all, heading: Heading, ...list }: CandidatesProps & { heading: "h2" | "h3" }) {
   const groups = [
-    ["newer", `Newer in ${list.target}`, "Promoting these would undo what happened there. They are left out unless you select them."],
+    ["newer", `Newer in ${list.target}`, "They are left out, so that what happened there stays. Select one to promote it nevertheless."],
     ["segments", "Only segments differ", `To replace the members in ${list.target}, select the flag and then its segment.`],
   ];
   return groups.map(([reason, title, hint]) => {

@@ -12,7 +12,7 @@ import { confirmCreated, keptOptions } from "./promote";
 export function editPromotion(edited: PromotionJson): void {
   const { sourceEnvironment, targetEnvironment, promotionType, keyPatterns = [], keepSegments = false, replaceSegments, notes } = edited;
   const options = keptOptions(edited);
-  const form = signal({ promotionType, keyPatterns, keepSegments, startAt: options.startAt });
+  const form = signal({ promotionType, keyPatterns, keepSegments, force: edited.force ?? false, startAt: options.startAt });
   const reason = signal(notes ?? "");
   const change = (fields: Partial<typeof form.value>) => (form.value = { ...form.value, ...fields });
   const create = (dryRun: boolean) => {
@@ -22,7 +22,8 @@ export function editPromotion(edited: PromotionJson): void {
       sourceEnvironment,
       targetEnvironment,
       keyPatterns: selection.promotionType === "PATTERN" ? selection.keyPatterns : undefined,
-      replaceSegments: selection.keepSegments ? replaceSegments : undefined,
+      replaceSegments,
+      overwriteSegments: edited.overwriteSegments && !selection.keepSegments,
       notes: reason.value.trim(),
       validate: true,
     };
@@ -38,7 +39,7 @@ export function editPromotion(edited: PromotionJson): void {
         <div class="field">
           <label for="promotion-type">What to promote</label>
           <select id="promotion-type" value={form.value.promotionType} onChange={(e) => change({ promotionType: e.currentTarget.value })}>
-            <option value="FULL">Everything, and archive what {sourceEnvironment} lacks</option>
+            <option value="FULL">Everything, and archive what {sourceEnvironment} has removed</option>
             <option value="PATTERN">Keys that match a pattern</option>
           </select>
         </div>
@@ -53,8 +54,12 @@ export function editPromotion(edited: PromotionJson): void {
         )}
         <label class="inline">
           <input type="checkbox" checked={form.value.keepSegments} onChange={(e) => change({ keepSegments: e.currentTarget.checked })} />{" "}
-          Keep the members of segments in {targetEnvironment}
+          Leave the segments in {targetEnvironment} as they are
           {replaceSegments && `, except ${replaceSegments.join(", ")}`}
+        </label>
+        <label class="inline">
+          <input type="checkbox" checked={form.value.force} onChange={(e) => change({ force: e.currentTarget.checked })} /> Force an equal
+          copy, and overwrite the edits in {targetEnvironment}
         </label>
         <TimeField
           id="promotion-start"

@@ -74,7 +74,8 @@ function Comparison({ source, target, edited }: { source: string; target: string
   };
   const [replaced, setReplaced] = useState(edited?.replaceSegments ?? []);
   const picked = candidates.filter((c) => selected.has(c.key) && !blockReason(target, c.key));
-  const selection = comparison.data && { comparison: comparison.data, picked, replaced };
+  const [force, setForce] = useState(edited?.force ?? false);
+  const selection = comparison.data && { comparison: comparison.data, picked, replaced, force };
   const preview = usePromotionEffect(selection);
   const effect = preview?.data?.effect;
   const warningsInRows = new Set(matching.map((c) => failures.data?.get(c.key)?.message));
@@ -171,7 +172,13 @@ function Comparison({ source, target, edited }: { source: string; target: string
         ) : (
           selection &&
           candidates.length > 0 && (
-            <PromoteForm selection={selection} setReplaced={setReplaced} edited={edited} done={() => setSelected(new Set())} />
+            <PromoteForm
+              selection={selection}
+              setReplaced={setReplaced}
+              setForce={setForce}
+              edited={edited}
+              done={() => setSelected(new Set())}
+            />
           )
         )}
       </aside>

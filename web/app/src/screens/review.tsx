@@ -278,9 +278,17 @@ function ReviewDetails({ change, promotion, reload }: { change: ChangeJson; prom
               (item) => item.verb === "flag.unkill" && <AfterUnkill key={item.key} env={change.environment ?? ""} flag={item.key ?? ""} />,
             )}
           <h2 id="what">Changes</h2>
+          {promotion?.force && (
+            <p class="note risky">
+              <Icon name="warn" />
+              <span>
+                <b>This promotion is forced.</b> It makes an equal copy, so {promotion.targetEnvironment} loses its own edits.
+              </span>
+            </p>
+          )}
           {warnings.map((w) => (
             <p key={w.text} class={w.severity === "error" ? "note harm" : "note"}>
-              <Icon name="warn" />
+              {w.severity !== "info" && <Icon name="warn" />}
               <span>{w.text}</span>
             </p>
           ))}

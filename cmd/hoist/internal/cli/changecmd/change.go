@@ -383,7 +383,7 @@ func addItems(p *output.Page, items []*hoistv1.ChangedItem) {
 	}
 }
 
-// addLastWrites adds which environment changed the item of a promotion last, and the write in the target that the promotion undoes.
+// addLastWrites adds which environment changed the item of a promotion last, and what the promotion undoes or keeps in the target.
 func addLastWrites(p *output.Page, item *hoistv1.ChangedItem) {
 	indent, last, undone := output.Plain.Of("      "), item.GetLastWrite(), item.GetUndoneWrite()
 	if item.GetChange() == "modified" && last.GetEnvironment() != undone.GetEnvironment() {
@@ -391,6 +391,9 @@ func addLastWrites(p *output.Page, item *hoistv1.ChangedItem) {
 	}
 	if undone != nil {
 		p.Item(indent, output.Attention.Style.Of(describeUndoneWrite(undone)))
+	}
+	if item.GetKept() != "" {
+		p.Item(indent, output.Plain.Of("in a promotion, "+item.GetKept()))
 	}
 }
 

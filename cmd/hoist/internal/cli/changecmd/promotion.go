@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"fmt"
-	"slices"
 
 	"github.com/spf13/cobra"
 
@@ -19,7 +18,7 @@ import (
 
 // Promotion returns the "hoist promotion" command.
 func Promotion(a *command.App) *cobra.Command {
-	c := command.Noun("promotion", "Copy flags from one environment to the next, with approval",
+	c := command.Noun("promotion", "Carry changes of flags from one environment to the next, with approval",
 		"  hoist promotion create --from dev --to staging --validate\n  hoist promotion execute ID", []string{"promotions"},
 		promotionCreateCommand(a), promotionDiffCommand(a), promotionListCommand(a), promotionGetCommand(a),
 		transitionCommand(a, promotionWorkflow, "validate", "Validate a promotion and show its diff, without changing flags", "validated"),
@@ -29,9 +28,10 @@ func Promotion(a *command.App) *cobra.Command {
 		scheduleTransitionCommand(a, promotionWorkflow, "Execute an approved promotion at a given time"), promotionRollbackCommand(a),
 		transitionCommand(a, promotionWorkflow, "cancel", "Cancel a promotion that has not been executed", "cancelled"),
 		promotionDriftCommand(a))
-	c.Long = `A promotion copies flags, and the segments that they use, from one environment to the next: all flags, or those selected with --flag, --config
-or --pattern. It is created, validated, approved as the target's policy requires, and executed atomically. A rollback restores the previous
-definitions. From dev to production in five commands, one of them run by an approver:
+	c.Long = `A promotion carries what the source has changed in its flags and their segments to the next environment, which keeps its
+own edits. It covers all flags, or those selected with --flag, --config or --pattern. It is created, validated, approved as the target's
+policy requires, and executed atomically. A rollback restores the previous definitions.
+From dev to production in five commands, one of them run by an approver:
 
   hoist env policy -e staging --approvals 0                             (once, as an admin: staging needs no approval)
   hoist promotion create --from dev --to staging --execute
@@ -48,20 +48,22 @@ To revert a promotion, run hoist promotion rollback ID.`
 func promotionCreateCommand(a *command.App) *cobra.Command {
 	var w *command.Writing
 	r := &hoistv1.CreatePromotionRequest{}
-	var execute bool
+	var execute, keepSegments bool
 	c := &cobra.Command{
 		Use:         "create --from ENV --to ENV",
 		Annotations: command.Subject("FROM", "from", "TO", "to"),
 		Short:       "Create a promotion of all flags, or of selected ones",
-		Long: `Copy the flags named with --flag to the next environment, or else copy all flags and archive those that the source lacks.
+		Long: `Carry what the source has changed since the last promotion to the next environment. The target keeps its own edits and flags.
 By default another user must approve: use --validate, then "hoist promotion approve ID" and "hoist promotion execute ID".
 
-Without --validate or --execute, the promotion is a draft. With --flag, --config or
---pattern it adds or updates only the selected ones. --validate also validates the promotion and shows the diff. --execute also executes it if
-the target requires no approval, and warns about edits in the target that it overwrites.
+With --flag, --config or --pattern, the promotion adds or updates only the selected flags and their segments. Otherwise it covers
+everything, and archives the flags that the source has removed. If both environments have changed a value, the item is left out and
+listed. If you have named that item, the promotion is invalid. --force makes an equal copy instead.
 
-The segments that the flags use are promoted too, and replace those of the target with all their members. --keep-segments leaves the
-target's segments as they are, and only creates missing ones.`,
+Without further options, the promotion is a draft. --validate also validates it and shows the diff. If the target requires no approval,
+--execute also executes it, and --start-at schedules it. Otherwise the last approval schedules it for --start-at.
+
+A segment that was never promoted stays as it is in the target, unless --replace-segment names it.`,
 		Example: "  hoist promotion create --from staging --to production --flag checkout --config query.timeout --validate\n" +
 			"  hoist promotion create --from dev --to staging --flag checkout --execute\n" +
 			"  hoist promotion create --from staging --to production --pattern \"query.*\" --notes \"verified in staging\"",
@@ -70,21 +72,19 @@ target's segments as they are, and only creates missing ones.`,
 	c.RunE = func(cmd *cobra.Command, _ []string) error {
 		r.PromotionType = "FULL"
 		switch selected := len(r.FlagIds) + len(r.ConfigIds); {
-		case selected > 0 && len(r.KeyPatterns) > 0:
-			return failure.Usage(cmd, "--pattern cannot be combined with --flag or --config; create two promotions")
 		case selected > 0:
 			r.PromotionType = "SELECTIVE"
 		case len(r.KeyPatterns) > 0:
 			r.PromotionType = "PATTERN"
 		}
-		if len(r.ReplaceSegments) > 0 && !r.KeepSegments {
-			return failure.Usage(cmd, "--replace-segment requires --keep-segments; without it, all promoted segments are replaced")
+		if cmd.Flags().Changed("keep-segments") {
+			r.KeepSegments, r.OverwriteSegments = keepSegments, !keepSegments
 		}
 		n, err := a.Connect()
 		if err != nil {
 			return err
 		}
-		r.Validate = r.Validate || execute
+		r.Validate = r.Validate || execute || w.StartOption() != ""
 		w.Quiet = true // an execution prints the same effect and warnings
 		response, err := command.Send(cmd.Context(), a, w,
 			func(ctx context.Context, o *hoistv1.WriteOptions) (*hoistv1.CreatePromotionResponse, error) {
@@ -118,8 +118,10 @@ target's segments as they are, and only creates missing ones.`,
 	f.StringSliceVar(&r.FlagIds, "flag", nil, "only this flag (repeatable)")
 	f.StringSliceVar(&r.ConfigIds, "config", nil, "only this config (repeatable)")
 	f.StringSliceVar(&r.KeyPatterns, "pattern", nil, "only keys that match, such as query.* (repeatable)")
-	f.BoolVar(&r.KeepSegments, "keep-segments", false, "leave the segments that the target already has as they are")
-	f.StringSliceVar(&r.ReplaceSegments, "replace-segment", nil, "with --keep-segments: promote this segment nevertheless (repeatable)")
+	f.BoolVar(&keepSegments, "keep-segments", true,
+		"keep the target's own members; given explicitly, leave its segments as they are; =false copies the segments")
+	f.BoolVar(&r.Force, "force", false, "make an equal copy, so that the target loses its own edits")
+	f.StringSliceVar(&r.ReplaceSegments, "replace-segment", nil, "copy this segment with all its members (repeatable)")
 	f.StringVar(&r.Notes, "notes", "", "notes for the approvers")
 	f.BoolVar(&r.Validate, "validate", false, "also validate the promotion and show the diff")
 	f.BoolVar(&execute, "execute", false, "also validate and execute the promotion, if it requires no approval")
@@ -162,6 +164,7 @@ func showValidation(ctx context.Context, a *command.App, n *remote.Node, p *hois
 		return nil
 	}
 	if a.Output == "table" {
+		showForced(a, p)
 		showItems(a, p.GetItems())
 		showValidationFindings(a, p)
 		if p.GetStatus() != "INVALID" {
@@ -179,29 +182,22 @@ func showValidation(ctx context.Context, a *command.App, n *remote.Node, p *hois
 	return nil
 }
 
-// shownFindings returns the findings of a promotion, without the drift for which an item already names the undone write.
-func shownFindings(p *hoistv1.Promotion) []*hoistv1.PromotionFinding {
-	return slices.DeleteFunc(slices.Clone(p.GetValidation().GetFindings()), func(f *hoistv1.PromotionFinding) bool {
-		return f.GetCode() == "drift" && slices.ContainsFunc(p.GetItems(), func(item *hoistv1.ChangedItem) bool {
-			return item.GetKind() == f.GetKind() && item.GetKey() == f.GetKey() && item.GetUndoneWrite() != nil
-		})
-	})
+func showForced(a *command.App, p *hoistv1.Promotion) {
+	if p.GetForce() {
+		a.Print("forced: %s gets an equal copy, and loses its own edits\n", p.GetTargetEnvironment())
+	}
 }
 
 func showValidationFindings(a *command.App, p *hoistv1.Promotion) {
-	for _, f := range shownFindings(p) {
+	for _, f := range p.GetValidation().GetFindings() {
 		a.Print("  %s %s: %s\n", f.GetSeverity(), f.GetCode(), f.GetMessage())
 	}
 }
 
-// showValidationWarnings prints the warnings that create --execute would otherwise skip, because it has no review step.
+// showValidationWarnings prints the findings that create --execute would otherwise skip, because it has no review step.
 func showValidationWarnings(a *command.App, p *hoistv1.Promotion) {
-	for _, f := range shownFindings(p) {
-		message := f.GetMessage()
-		if f.GetCode() == "drift" {
-			message += "; that edit is overwritten, and hoist promotion rollback " + p.GetId() + a.Target.Options + " restores it"
-		}
-		a.Notef("%s %s: %s", f.GetSeverity(), f.GetCode(), message)
+	for _, f := range p.GetValidation().GetFindings() {
+		a.Notef("%s %s: %s", f.GetSeverity(), f.GetCode(), f.GetMessage())
 	}
 }
 
@@ -210,7 +206,7 @@ func promotionDiffCommand(a *command.App) *cobra.Command {
 	r := &hoistv1.ComparePromotionRequest{}
 	c := &cobra.Command{
 		Use: "diff --from ENV --to ENV", Annotations: command.Subject("FROM", "from", "TO", "to"),
-		Short:   "Show what a full promotion would change; exit code 8 if there are differences",
+		Short:   "Show how two environments differ, and what a promotion keeps; exit code 8 if there are differences",
 		Example: "  hoist promotion diff --from staging --to production --pattern \"query.*\"", Args: command.Takes(),
 		RunE: a.Connected(func(ctx context.Context, n *remote.Node, _ []string) error {
 			// scripts rely on the exit code, so it must not be stale
@@ -347,6 +343,7 @@ func showPromotion(a *command.App, p *hoistv1.Promotion) {
 	if p.GetCause() != "" {
 		a.Print("cause: %s\n", p.GetCause())
 	}
+	showForced(a, p)
 	showItems(a, p.GetItems())
 	showValidationFindings(a, p)
 	for _, e := range p.GetEvents() {

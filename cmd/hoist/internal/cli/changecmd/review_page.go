@@ -49,6 +49,9 @@ func (r reviewSubject) addReview(p *output.Page, a *command.App, now time.Time) 
 		opened = output.Ago(subject.GetCreatedAt(), now) + " " + output.ByActor(subject.GetCreatedBy())
 		p.Title("Promotion from "+subject.GetSourceEnvironment()+" to "+r.environment,
 			status, output.Plain.Of(output.StatusWords(subject.GetPromotionType())))
+		if subject.GetForce() {
+			p.Marked(output.Attention, "It is forced: "+r.environment+" gets an equal copy, and loses its own edits.")
+		}
 		if subject.GetStale() {
 			p.Marked(output.Attention, "Its source or target has changed since the validation. Validate it again.")
 		}
@@ -60,7 +63,7 @@ func (r reviewSubject) addReview(p *output.Page, a *command.App, now time.Time) 
 		if id := subject.GetRollbackChangeId(); id != "" {
 			p.Commands("Rollback", "hoist change get "+id+options)
 		}
-		for _, f := range shownFindings(subject) {
+		for _, f := range subject.GetValidation().GetFindings() {
 			findings = append(findings, strings.ToLower(f.GetSeverity())+": "+f.GetMessage())
 		}
 		for _, e := range subject.GetEvents() {

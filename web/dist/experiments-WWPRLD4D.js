@@ -1,1 +1,0 @@
-import{b as o,c as r}from"./chunk-U2JXF4NB.js";import"./chunk-J5TBPYEQ.js";import"./chunk-QO53GENR.js";import"./chunk-XGHEY6G6.js";import"./chunk-4U4UJGRP.js";import"./chunk-D23MAJKC.js";import"./chunk-4K64XKBV.js";import"./chunk-SIE4Y76A.js";import"./chunk-UQVJ3SMB.js";import"./chunk-3KQSR3YP.js";import"./chunk-EV72474B.js";export{r as Experiments,o as useExperiments};

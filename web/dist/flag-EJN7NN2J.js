@@ -1,0 +1,1 @@
+import{Hb as o}from"./chunk-2QISLTKT.js";import"./chunk-WI7B77XY.js";export{o as Flag};

@@ -1,1 +1,0 @@
-import{a as o,b as r}from"./chunk-LWDWVQC2.js";import"./chunk-GDNVMXE4.js";import"./chunk-4K64XKBV.js";import"./chunk-QGCRKA7Q.js";import"./chunk-QO3IQXAH.js";import"./chunk-SIE4Y76A.js";import"./chunk-UQVJ3SMB.js";import"./chunk-3KQSR3YP.js";import"./chunk-EV72474B.js";export{r as ReviewActions,o as confirmCancel};

@@ -1,1 +1,0 @@
-import{a as o,b as r,c as m}from"./chunk-QGCRKA7Q.js";import"./chunk-QO3IQXAH.js";import"./chunk-SIE4Y76A.js";import"./chunk-UQVJ3SMB.js";import"./chunk-3KQSR3YP.js";import"./chunk-EV72474B.js";export{o as editActions,r as editAlternative,m as unblockActions};

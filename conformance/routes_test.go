@@ -153,7 +153,7 @@ func TestRoutes_ApplyMatchesUntilKill(t *testing.T) {
 			require.Contains(t, r.waitForRouteStatus("in effect"), " users ")
 			r.replaceInFile("flags.yaml", "default: stable",
 				"default: {split: {hash: rox-md5, weights: [{variant: stable, weight: 70000}, {variant: canary, weight: 30000}]}}")
-			r.runCLI("apply", filepath.Join(r.folder, "flags.yaml"))
+			r.runCLI("apply", filepath.Join(r.folder, "flags.yaml"), "--force")
 		}
 		require.Contains(t, r.waitForRouteStatus("in effect"), " none ")
 		r.runCLI("flag", "kill", "checkout")

@@ -230,14 +230,14 @@ func (g *guardedRelease) releaseAndKillLate() {
 
 func (g *guardedRelease) killFlag()    { g.runOperatorCommand("kill") }
 func (g *guardedRelease) unkillFlag()  { g.runOperatorCommand("unkill") }
-func (g *guardedRelease) undoChange()  { g.runOperatorCommand("undo") }
+func (g *guardedRelease) undoChange()  { g.runOperatorCommand("undo", "--yes") }
 func (g *guardedRelease) disableFlag() { g.runOperatorCommand("disable") }
 
 // runOperatorCommand runs a command on the flag in focus. The command may be rejected.
-func (g *guardedRelease) runOperatorCommand(verb string) {
+func (g *guardedRelease) runOperatorCommand(verb string, options ...string) {
 	g.recordKills(killedAutomatically)
 	began, flag := time.Now(), g.focus
-	g.runCommand(g.operator, "flag", verb, loopFlags[flag])
+	g.runCommand(g.operator, append([]string{"flag", verb, loopFlags[flag]}, options...)...)
 	g.recordKills(killedByOperator)
 	// The operator chooses to end a kill by naming it, or by undoing their own. That does not accept a bad definition.
 	_, exists := g.environment().Flag(loopFlags[flag])

@@ -150,6 +150,7 @@ func (ph promotionHistory) inTarget(h itemHistory, definition []byte) []byte {
 	if h.kind == model.ObjectSegment || definition == nil || h.current == nil {
 		return definition
 	}
-	stored := mustDecodeFlag(h.current)
-	return ph.source.withTargetSalts(flagrule.WithoutRanges(mustDecodeFlag(definition)), stored, nil).WithRanges(stored).Canonical()
+	source := flagrule.WithoutRanges(mustDecodeFlag(definition))
+	stored := ph.target.withFormerSplits(mustDecodeFlag(h.current), source)
+	return ph.source.withTargetSalts(StateVersion, source, stored, nil).WithRanges(stored).Canonical()
 }

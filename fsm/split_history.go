@@ -7,6 +7,7 @@ import (
 	"github.com/hoistflags/hoist/evaluator"
 	"github.com/hoistflags/hoist/fsm/model"
 	"github.com/hoistflags/hoist/fsm/replay/flagrule"
+	"github.com/hoistflags/hoist/fsm/replay/stateversion"
 )
 
 // A default or rule that serves a single variant may have had a percentage before, as after an incident. This file finds the users and the
@@ -91,4 +92,28 @@ func (e *Environment) inheritedBySchedule(s *model.Schedule, predecessor *evalua
 	split := *predecessor
 	split.Salt, split.Missing = cmp.Or(split.Salt, s.Salt), s.Base
 	return &split
+}
+
+// withFormerSplits returns a stored flag with its former split wherever it serves a single variant and a promoted flag has a split.
+func (e *Environment) withFormerSplits(stored, promoted *evaluator.Flag) *evaluator.Flag {
+	for _, target := range servingTargets(stored) {
+		if splitAt(promoted, target) == nil || splitAt(stored, target) != nil {
+			continue
+		}
+		if former, _ := e.formerSplit(stored.Key, target); former != nil && former.Salt != "" {
+			stored = model.WithServe(stored, target, evaluator.Serve{Split: former})
+		}
+	}
+	return stored
+}
+
+// hasRolloutSalt reports whether a salt in a flag comes from one of its rollouts, so that no user has chosen it.
+func (l *rolloutList) hasRolloutSalt(stateVersion int, flag, salt string) bool {
+	if stateVersion < stateversion.FormerSplits {
+		return l.hasKeptSalt(flag, salt)
+	}
+	return l.hasKeptSalt(flag, salt) || slices.ContainsFunc(l.Rollouts(), func(r *model.Rollout) bool {
+		continuesSplit := r.Split != nil || r.Inherited != nil && r.Inherited.Salt != ""
+		return r.Flag == flag && !continuesSplit && r.Bucketing().Salt == salt
+	})
 }

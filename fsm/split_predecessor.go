@@ -88,11 +88,11 @@ func inheritRanges(stateVersion int, f, old *evaluator.Flag, overrides []model.O
 
 // withTargetSalts returns the source flag of a promotion in which each salt that hoist has derived is replaced by that of the split that it
 // continues in the target. It returns source itself if no salt changes. l holds the rollouts of the source.
-func (l *rolloutList) withTargetSalts(source, target *evaluator.Flag, overrides []model.Override) *evaluator.Flag {
+func (l *rolloutList) withTargetSalts(stateVersion int, source, target *evaluator.Flag, overrides []model.Override) *evaluator.Flag {
 	for _, part := range servingTargets(source) {
 		serve := *model.ServeAt(source, part)
 		derived := []string{defaultSaltOf(source.Key, part), source.Key} // of an edit, and of a schedule
-		if serve.Split == nil || !slices.Contains(derived, serve.Split.Salt) && !l.hasKeptSalt(source.Key, serve.Split.Salt) {
+		if serve.Split == nil || !slices.Contains(derived, serve.Split.Salt) && !l.hasRolloutSalt(stateVersion, source.Key, serve.Split.Salt) {
 			continue
 		}
 		split := *serve.Split

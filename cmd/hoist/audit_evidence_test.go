@@ -41,17 +41,9 @@ func (q quarter) awaitEvent(verb, flag string) {
 	hoisttest.WaitFor(q.t, verb, func() bool { return q.run("vera", "audit", "export", "--verb", verb, "--flag", flag) != "" })
 }
 
-// work makes the writes that the auditor asks about, and then enough requests for the state to forget them.
+// work continues the writes of testdata/audit/record.sh that the auditor asks about. It then makes enough
+// requests for the state to forget them.
 func (q quarter) work() {
-	q.run("admin", "env", "policy", "--protected=false", "--comment", "migration")
-	for _, key := range []string{"checkout", "legacy", "sale", "search", "filler"} {
-		q.run("dana", "flag", "create", key, "--default", "off", "--enabled")
-	}
-	q.run("dana", "segment", "set", "beta", "--include", "ann")
-	q.run("admin", "env", "policy", "--protected", "--rollouts", "approval")
-	q.request("Before the upgrade", "flag", "set", "legacy", "--default", "on")
-	q.run("admin", "cluster", "finalize", "--yes")
-
 	q.run("admin", "env", "policy", "--protected=false", "--comment", "incident 7")
 	q.run("dana", "flag", "set", "search", "--default", "on")
 	q.run("admin", "env", "policy", "--protected")
@@ -112,7 +104,7 @@ func (f evidenceFile) where(action, target string, columns ...string) (rows []st
 
 func TestAuditExport_AnswersAnAuditorFromTheArchive_Long(t *testing.T) {
 	isolateConfig(t)
-	data, tokens := unpackReleasedDir(t, "testdata/536ac1d", "wal"), map[string]string{}
+	data, tokens := unpackReleasedDir(t, "testdata/audit", "data"), map[string]string{}
 	start := func(t *testing.T) quarter {
 		hoisttest.StartServer(t, "--data-dir", data)
 		hoisttest.Setenv(t, "HOIST_ENV", "production")

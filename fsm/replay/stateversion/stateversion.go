@@ -172,6 +172,6 @@ const (
 
 // State version 13.
 const (
-	FormerSplits     = 13 // a rollout or a schedule inherits the users and the attribute of a percentage that has ended
+	FormerSplits     = 13 // a rollout, a schedule or a promotion inherits the users and the attribute of a percentage that has ended
 	MergedPromotions = 13 // a promotion writes the leader's merge of the source's changes with the target's own edits
 )

@@ -260,3 +260,47 @@ func TestEmergencyCut_NeedsNoApprovalWithInheritedOptions(t *testing.T) {
 		require.Equal(t, "off", f.payWithoutKey())
 	}
 }
+
+func TestPromotion_KeepsTheUsersOfTheTarget(t *testing.T) {
+	t.Parallel()
+	promote := func(f *fixture) {
+		_, view, err := f.Changes.OpenPromotion(t.Context(), f.request(f.admin), &hoistv1.CreatePromotionRequest{
+			SourceEnvironment: staging.Environment, TargetEnvironment: dev.Environment, PromotionType: "full", Validate: true})
+		require.NoError(t, err)
+		f.moveChange(f.admin, view.Change.ID, fsm.ChangeActionApply)
+	}
+	for name, release := range map[string]func(*fixture) []int{
+		"after an abort": func(f *fixture) []int { return endedPercentages["aborted rollout"](f, "") },
+		"after an abort and a description": func(f *fixture) []int {
+			users, described := endedPercentages["aborted rollout"](f, ""), flagServing(t, "pay", "off")
+			described.Description = "own"
+			f.mustPut(dev, described)
+			return users
+		},
+		"with a split": func(f *fixture) []int {
+			f.mustPut(staging, payAt(t, 25))
+			promote(f)
+			users := f.payUsers()
+			f.mustPut(staging, flagServing(t, "pay", "off"))
+			return users
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			f := newFixture(t)
+			f.apply(fsm.SetPolicy{Scope: dev, Policy: model.Policy{AllowFrom: &[]string{staging.Environment}, RequiredApprovals: new(0)}})
+			f.mustPut(staging, flagServing(t, "pay", "off"))
+			promote(f)
+			users := release(f)
+
+			// The source's split continues a rollout of the source, whose salt no user has chosen.
+			start := payRollout(t, 10, "")
+			start.Scope, start.Plan.Resalt = staging, true
+			f.apply(start)
+			f.apply(fsm.TransitionRollout{Scope: staging, ID: f.env(staging).LiveRollouts()[0].ID, Action: model.RolloutActionAbort, Reason: "x"})
+			f.mustPut(staging, payAt(t, 40))
+			promote(f)
+			require.Subset(t, f.payUsers(), users)
+			require.InDelta(t, 160, len(f.payUsers()), 50)
+		})
+	}
+}

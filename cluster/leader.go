@@ -128,7 +128,12 @@ func (t *termRunner) endTerm() {
 func (t *termRunner) establish(ctx context.Context) (*leadership, error) {
 	term := t.node.raft().CurrentTerm()
 	state := t.node.cfg.Store.State()
-	command := fsm.LeaderEstablished{Term: term, ServerID: t.node.id(), OldestVersion: fsm.OldestStateVersion, NewestVersion: fsm.StateVersion}
+	command := fsm.LeaderEstablished{
+		Term:          term,
+		ServerID:      t.node.id(),
+		OldestVersion: fsm.OldestStateVersion,
+		NewestVersion: fsm.StateVersion,
+	}
 	// The first leader of a new cluster chooses its id and epoch.
 	if state.ClusterID() == "" {
 		command.ClusterID, command.Epoch = uuid.NewString(), uuid.NewString()

@@ -30,7 +30,13 @@ func TestLeaderEstablished_OnlyFirstSetsClusterIdentity(t *testing.T) {
 	require.Equal(t, epoch, n.store.State().Epoch())
 	n.term = 5
 	out := n.apply(&fsm.Proposal{Actor: model.Actor{Kind: model.ActorSystem}, Command: n.encode(fsm.LeaderEstablished{
-		Term: 5, ServerID: "b", ClusterID: "other", Epoch: "other", OldestVersion: fsm.OldestStateVersion, NewestVersion: fsm.StateVersion})})
+		Term:          5,
+		ServerID:      "b",
+		ClusterID:     "other",
+		Epoch:         "other",
+		OldestVersion: fsm.OldestStateVersion,
+		NewestVersion: fsm.StateVersion,
+	})})
 	require.NoError(t, out.Err)
 	require.Equal(t, epoch, n.store.State().Epoch())
 	require.Equal(t, clusterID, n.store.State().ClusterID())

@@ -198,7 +198,10 @@ func TestRolloutApproval_IgnoresRevokedApprover(t *testing.T) {
 		return n.createToken(name, model.Grant{Role: model.RoleApprover, Owner: owner})
 	}
 	approve := func(actor model.Actor) {
-		require.NoError(t, n.apply(n.proposalFrom(actor, fsm.TransitionRollout{Scope: dev, ID: id, Action: model.RolloutActionApprove})).Err)
+		require.NoError(
+			t,
+			n.apply(n.proposalFrom(actor, fsm.TransitionRollout{Scope: dev, ID: id, Action: model.RolloutActionApprove})).Err,
+		)
 	}
 	bob := approver("bob", "bob")
 	approve(bob)

@@ -25,8 +25,13 @@ func TestMerge_ReorderedSplitCountsAsUnchanged(t *testing.T) {
 	}
 	n := newNode(t)
 	n.applyFilesAndReportDrift(files(false), false)
-	n.advanceScheduleAtMinute(10, "f",
-		n.createSchedule(model.Schedule{Flag: "f", Action: model.ActionValue, Variant: "v3", Start: instantAfterMinutes(10), Permanent: true}))
+	n.advanceScheduleAtMinute(
+		10,
+		"f",
+		n.createSchedule(
+			model.Schedule{Flag: "f", Action: model.ActionValue, Variant: "v3", Start: instantAfterMinutes(10), Permanent: true},
+		),
+	)
 	require.Equal(t, "kept default", n.applyFilesAndReportDrift(files(true), false))
 	require.Equal(t, "v3", n.evaluateForUser1("f").Variant)
 

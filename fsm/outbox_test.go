@@ -50,9 +50,17 @@ func TestEnqueueNotifications_EnqueuesEachChangeOnce(t *testing.T) {
 		Notification: fsm.Notification{Kind: "flag.killed", At: 5, Revision: 3, Tenant: "default", Subject: "flag/f", Data: []byte(`{}`)},
 	}
 	require.NoError(t, n.enqueueNotifications(fsm.EnqueueNotifications{Next: 4}).Err)
-	require.NoError(t, n.enqueueNotifications(fsm.EnqueueNotifications{From: 4, Next: 9, Notifications: []fsm.AddressedNotification{killed}}).Err)
-	require.Equal(t, model.KindConflict,
-		errorKind(n.enqueueNotifications(fsm.EnqueueNotifications{From: 4, Next: 9, Notifications: []fsm.AddressedNotification{killed}}).Err))
+	require.NoError(
+		t,
+		n.enqueueNotifications(fsm.EnqueueNotifications{From: 4, Next: 9, Notifications: []fsm.AddressedNotification{killed}}).Err,
+	)
+	require.Equal(
+		t,
+		model.KindConflict,
+		errorKind(
+			n.enqueueNotifications(fsm.EnqueueNotifications{From: 4, Next: 9, Notifications: []fsm.AddressedNotification{killed}}).Err,
+		),
+	)
 	require.Equal(t, model.KindInvalid, errorKind(n.enqueueNotifications(fsm.EnqueueNotifications{From: 9, Next: 8}).Err))
 	n.requireRejected(model.KindDenied, fsm.EnqueueNotifications{From: 9, Next: 10})
 	require.EqualValues(t, 9, n.store.State().NextToNotify())

@@ -229,7 +229,10 @@ func TestStartRollout_InheritsAFormerSplitSinceVersion13(t *testing.T) {
 		users := n.variantsOfF()
 		n.putFlags(flagServingOff("f"))
 		// A leader of version 12 admits this start.
-		require.NoError(t, n.apply(n.proposalFromAnn(fsm.StartRollout{Scope: dev, Plan: planForFlagF(t, `[{"setWeight":20},{"hold":{}}]`)})).Err)
+		require.NoError(
+			t,
+			n.apply(n.proposalFromAnn(fsm.StartRollout{Scope: dev, Plan: planForFlagF(t, `[{"setWeight":20},{"hold":{}}]`)})).Err,
+		)
 		require.Equal(t, version == stateversion.FormerSplits, slices.Equal(users, n.variantsOfF()))
 		requireSameStateAfterReload(t, n)
 	}

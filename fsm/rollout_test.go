@@ -184,8 +184,14 @@ func TestRollout_RepeatedAbortIsIdempotent(t *testing.T) {
 	}
 	for _, m := range actions {
 		if m != model.RolloutActionPause {
-			require.Contains(t,
-				n.requireRejected(model.KindIllegal, fsm.TransitionRollout{Scope: dev, ID: id, Action: m, Reason: "x"}).Detail, "rolled_back")
+			require.Contains(
+				t,
+				n.requireRejected(
+					model.KindIllegal,
+					fsm.TransitionRollout{Scope: dev, ID: id, Action: m, Reason: "x"},
+				).Detail,
+				"rolled_back",
+			)
 		}
 	}
 }
@@ -201,7 +207,9 @@ func TestRollout_RejectsStaleAndFencedActions(t *testing.T) {
 	n.transitionAsController(id, model.RolloutActionAdvance)
 	n.requireProposalRejected(model.KindConflict, stale)
 	misnumbered := n.controllerProposal(id, model.RolloutActionAdvance, "")
-	misnumbered.Command = n.encode(fsm.TransitionRollout{Scope: dev, ID: id, Action: model.RolloutActionRollback, Seq: n.rollout(id).Seq + 2})
+	misnumbered.Command = n.encode(
+		fsm.TransitionRollout{Scope: dev, ID: id, Action: model.RolloutActionRollback, Seq: n.rollout(id).Seq + 2},
+	)
 	require.Contains(t, n.requireProposalRejected(model.KindConflict, misnumbered).Detail, "this is action 4")
 	unfenced := n.controllerProposal(id, model.RolloutActionAdvance, "")
 	unfenced.ControllerTerm = 0

@@ -186,7 +186,9 @@ func TestSchedule_PermanentRunSkipsSuspendedFileSchedule(t *testing.T) {
 	n.putFlags(flagServingOn("f", ""))
 	n.mustApply(fsm.PutSchedule{Scope: dev, Schedule: scheduleHalfOffAt10mAllAt20m("f")})
 	n.mustApply(fsm.Kill{Scope: dev, Key: "f"})
-	id := n.createSchedule(model.Schedule{Flag: "f", Action: model.ActionValue, Variant: "off", Start: instantAfterMinutes(5), Permanent: true})
+	id := n.createSchedule(
+		model.Schedule{Flag: "f", Action: model.ActionValue, Variant: "off", Start: instantAfterMinutes(5), Permanent: true},
+	)
 	n.advanceScheduleAtMinute(5, "f", id)
 	_, due := n.devEnv().NextSchedule()
 	require.False(t, due, "the run is not proposed again")

@@ -92,7 +92,8 @@ func (l *rolloutList) withTargetSalts(stateVersion int, source, target *evaluato
 	for _, part := range servingTargets(source) {
 		serve := *model.ServeAt(source, part)
 		derived := []string{defaultSaltOf(source.Key, part), source.Key} // of an edit, and of a schedule
-		if serve.Split == nil || !slices.Contains(derived, serve.Split.Salt) && !l.hasRolloutSalt(stateVersion, source.Key, serve.Split.Salt) {
+		if serve.Split == nil ||
+			!slices.Contains(derived, serve.Split.Salt) && !l.hasRolloutSalt(stateVersion, source.Key, serve.Split.Salt) {
 			continue
 		}
 		split := *serve.Split

@@ -48,7 +48,14 @@ func (s *State) CheckSupported(c Command) error {
 // use the state machine without a cluster.
 func BootstrapCommands(server, clusterID, epoch string) []Command {
 	return []Command{
-		LeaderEstablished{Term: 1, ServerID: server, ClusterID: clusterID, Epoch: epoch, OldestVersion: OldestStateVersion, NewestVersion: StateVersion},
+		LeaderEstablished{
+			Term:          1,
+			ServerID:      server,
+			ClusterID:     clusterID,
+			Epoch:         epoch,
+			OldestVersion: OldestStateVersion,
+			NewestVersion: StateVersion,
+		},
 		RaiseVersion{Version: StateVersion},
 	}
 }

@@ -134,7 +134,9 @@ func logWithUpgradeAt(t *testing.T, log []fsm.Entry, at int) []fsm.Entry {
 func TestRetry_ReturnsCurrentWordingUnderEveryVersion(t *testing.T) {
 	t.Parallel()
 	for _, n := range []*node{nodeAtOldestVersion(t), newNode(t)} {
-		p := n.proposalFromAnn(fsm.TransitionChange{Scope: dev, ID: "0192f000-0000-7000-8000-000000000003", Action: fsm.ChangeActionApprove})
+		p := n.proposalFromAnn(
+			fsm.TransitionChange{Scope: dev, ID: "0192f000-0000-7000-8000-000000000003", Action: fsm.ChangeActionApprove},
+		)
 		first := n.requireProposalRejected(model.KindNotFound, p)
 		require.NotEqual(t, first.Detail, message.Recall(first, first.Detail).Stored, "this test needs an edited message")
 		require.NoError(t, n.store.Load(bytes.NewReader(n.saveSnapshot())))

@@ -48,7 +48,10 @@ func checkApprovalsCoverResults(tr *trace) error {
 
 // approvalFrame returns the frame of the oldest approval that a request has.
 func (tr *trace) approvalFrame(c *fsm.Change) *frame {
-	at := slices.IndexFunc(c.Events, func(e fsm.ChangeEvent) bool { return e.Action == fsm.ChangeActionApprove && e.At == c.Approvals[0].At })
+	at := slices.IndexFunc(
+		c.Events,
+		func(e fsm.ChangeEvent) bool { return e.Action == fsm.ChangeActionApprove && e.At == c.Approvals[0].At },
+	)
 	return tr.frames[c.Events[at].Revision]
 }
 

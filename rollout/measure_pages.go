@@ -6,7 +6,8 @@ import (
 	"strconv"
 	"time"
 
-	"github.com/hoistflags/hoist/evaluator/message"
+	"github.com/dustin/go-humanize/english"
+
 	"github.com/hoistflags/hoist/fsm/definitions/pageerrors"
 	"github.com/hoistflags/hoist/fsm/model"
 	"github.com/hoistflags/hoist/internal/experiment/sequential"
@@ -106,7 +107,7 @@ func (c *pageCheck) describeWait() string {
 		text = "No users are counted yet. A user counts about 3 min after a page with reportErrors has read the flag"
 	}
 	if missing, ok := c.test.MissingUsers(c.totals, c.r.Weight); ok {
-		text += ". A pass needs about " + message.Counted(missing, "more user")
+		text += ". A pass needs about " + english.Plural(int(missing), "more user", "")
 		if c.timeAtWeight < pageerrors.Patience {
 			text += fmt.Sprintf(", or a day at this weight with %d users of each variant", sequential.MinUsers)
 		}

@@ -29,7 +29,8 @@ func TestNotifier_EventTypesOfWrites(t *testing.T) {
 	schedule := func(land bool) func(*world) {
 		return func(w *world) {
 			w.mustApply(fsm.PutSchedule{
-				Scope: dev, Schedule: &model.Schedule{Flag: "f", Action: model.ActionDisable, Start: instantIn(time.Second), Permanent: land},
+				Scope:    dev,
+				Schedule: &model.Schedule{Flag: "f", Action: model.ActionDisable, Start: instantIn(time.Second), Permanent: land},
 			})
 		}
 	}

@@ -86,8 +86,11 @@ func TestReplay_DetectsAlteredRecord(t *testing.T) {
 		require.Contains(t, alter(func(e *model.Event) { e.Evidence[0].Last[0].Value = "[0.001]" })[0].Discrepancies[0],
 			"Successful by its conditions")
 		require.Contains(t, alter(func(e *model.Event) { e.Evidence[0].Failed = 0 })[0].Discrepancies[0], "by its counters")
-		require.Contains(t, alter(func(e *model.Event) { e.Action, e.Rule = model.RolloutActionAdvance, rolloutrule.Advance })[0].Discrepancies[0],
-			"would decide rollback by rule D2")
+		require.Contains(
+			t,
+			alter(func(e *model.Event) { e.Action, e.Rule = model.RolloutActionAdvance, rolloutrule.Advance })[0].Discrepancies[0],
+			"would decide rollback by rule D2",
+		)
 	})
 }
 

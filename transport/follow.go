@@ -166,11 +166,19 @@ func (s *Server) openCursor(ctx context.Context, caller auth.Caller, r *hoistv1.
 		last = &stream.Change{Epoch: m.GetEpoch(), Revision: m.GetRevision(), ChangedAt: m.GetChangedAt()}
 	}
 	return s.hub.Follow(ctx, stream.Request{
-		Tenant: scope.Tenant, Environment: scope.Environment, Age: s.streams.Lifetime(), SchemaVersion: r.GetForm(), MemberEdits: r.GetMemberEdits(),
-		At: stream.Position{Epoch: r.GetEpoch(), Revision: r.GetRevision()}, LastChange: last, Poll: r.GetPoll(),
-		Filtered: filtered, SameToken: r.GetSameToken(), ScopedKeysExist: !isEdge && s.auth.Current().HasScopedServers(scope),
-		Owners:    r.GetOwners() && caller.May(auth.Permission{Verb: fsm.VerbFollowTokens}, scope.Environment) == nil,
-		HasOwners: r.GetHasOwners(),
+		Tenant:          scope.Tenant,
+		Environment:     scope.Environment,
+		Age:             s.streams.Lifetime(),
+		SchemaVersion:   r.GetForm(),
+		MemberEdits:     r.GetMemberEdits(),
+		At:              stream.Position{Epoch: r.GetEpoch(), Revision: r.GetRevision()},
+		LastChange:      last,
+		Poll:            r.GetPoll(),
+		Filtered:        filtered,
+		SameToken:       r.GetSameToken(),
+		ScopedKeysExist: !isEdge && s.auth.Current().HasScopedServers(scope),
+		Owners:          r.GetOwners() && caller.May(auth.Permission{Verb: fsm.VerbFollowTokens}, scope.Environment) == nil,
+		HasOwners:       r.GetHasOwners(),
 	})
 }
 

@@ -135,7 +135,10 @@ func (s *Server) mountSharedRoutes(d *routeTable, names []string) {
 			append(common,
 				connect.WithSchema(hoistv1.File_hoist_v1_sync_proto.Services().ByName("SyncService").Methods().ByName("ReportUse")))...))
 	d.mountService(
-		hoistv1connect.NewEventServiceHandler(service.EventService{Auth: s.auth, ServedEnvironments: s.environments, Events: s.cfg.Events}, common...))
+		hoistv1connect.NewEventServiceHandler(
+			service.EventService{Auth: s.auth, ServedEnvironments: s.environments, Events: s.cfg.Events},
+			common...),
+	)
 	reflector := grpcreflect.NewStaticReflector(append(names, grpchealth.HealthV1ServiceName)...)
 	small := connect.WithReadMaxBytes(maxOpenBody)
 	d.mountPublic(grpcreflect.NewHandlerV1(reflector, small))

@@ -259,8 +259,10 @@ func newServer(cfg Config, from source.Source, k auth.TokenSource) (*Server, err
 		Observe:         s.meters,
 		AcceptsContexts: s.acceptsContexts,
 	})
-	s.ofrep = ofrep.New(ofrep.Config{Auth: s.auth, Environments: s.environments, Streams: s.streams, Meters: s.meters, Prefix: cfg.PublicPrefix,
-		NotFound: s.notFound, Logger: cfg.Logger, PeerMayLag: s.peerMayLag, Evictor: newEvictor(from)})
+	s.ofrep = ofrep.New(
+		ofrep.Config{Auth: s.auth, Environments: s.environments, Streams: s.streams, Meters: s.meters, Prefix: cfg.PublicPrefix,
+			NotFound: s.notFound, Logger: cfg.Logger, PeerMayLag: s.peerMayLag, Evictor: newEvictor(from)},
+	)
 	s.decision = &decision.Handler{Auth: s.auth, Environments: s.environments, Fail: s.writeProblem}
 	s.bridges = s.newBridges()
 	s.evaluate = newFastEvaluation(s)

@@ -5,7 +5,7 @@ import (
 	"fmt"
 	"strings"
 
-	"github.com/hoistflags/hoist/evaluator/message"
+	"github.com/dustin/go-humanize/english"
 )
 
 // writeThroughputGroups returns the group that compares writes with bare Raft.
@@ -29,7 +29,7 @@ func writeRows(out throughputOutput) ([]baselineRow, error) {
 			rows = append(
 				rows,
 				baselineRow{
-					fmt.Sprintf("writes of %s with the log store `%s`, over bare Raft", message.Counted(r.Clients, "client"), store),
+					fmt.Sprintf("writes of %s with the log store `%s`, over bare Raft", english.Plural(r.Clients, "client", ""), store),
 					fmt.Sprintf("%.0f per s", r.PerSecond),
 					fmt.Sprintf("%.0f per s", baselines[r.Clients]),
 					r.RatioToBaseline,

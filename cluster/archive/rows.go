@@ -12,7 +12,8 @@ import (
 	"github.com/hoistflags/hoist/fsm/model"
 )
 
-// AuditEvents returns the events after the given sequence number, oldest first, skipping over gaps. It stops at limit events or at approximately
+// AuditEvents returns the events after the given sequence number, oldest first, skipping over gaps. It stops at limit events or at
+// approximately
 // the given number of bytes.
 func (a *Archive) AuditEvents(after uint64, limit, bytes int) ([]model.Written, error) {
 	a.mu.RLock()

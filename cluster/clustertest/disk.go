@@ -115,7 +115,13 @@ func (d *Disk) stores() *storage.Stores {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	v := &view{LogStore: d.inner.Log, StableStore: d.inner.Stable, disk: d, generation: d.generation}
-	return &storage.Stores{Log: v, Stable: v, Snapshots: &snapshotView{d.inner.Snapshots, v}, Files: &filesView{d.inner.Files, v}, DiskSpace: d}
+	return &storage.Stores{
+		Log:       v,
+		Stable:    v,
+		Snapshots: &snapshotView{d.inner.Snapshots, v},
+		Files:     &filesView{d.inner.Files, v},
+		DiskSpace: d,
+	}
 }
 
 // view gives one process access to the disk. After a crash, its generation no longer matches the disk's, and its writes are discarded.

@@ -60,7 +60,8 @@ type Rollout struct {
 	Split *evaluator.Split `json:"split,omitzero"`
 	Salt  string           `json:"salt,omitempty"` // that of an earlier rollout of the same target; since state version 10
 
-	// A former split of the same target, whose users and attribute the rollout continues, or nil. Without a salt, it has only the attribute.
+	// A former split of the same target, whose users and attribute the rollout continues, or nil. Without a salt, it has only the
+	// attribute.
 	// It is shared. Since state version 13.
 	Inherited *evaluator.Split `json:"inherited,omitzero"`
 

@@ -65,7 +65,12 @@ func BeginTransition(in TransitionContext, c ActionRequest, old *Rollout) *Trans
 			r.PausedAt = 0
 		}
 	}
-	return &Transition{context: in, Old: old, Rollout: &r, Event: Event{Kind: string(c.Action), Action: c.Action, Rule: c.Rule, Why: c.Reason}}
+	return &Transition{
+		context: in,
+		Old:     old,
+		Rollout: &r,
+		Event:   Event{Kind: string(c.Action), Action: c.Action, Rule: c.Rule, Why: c.Reason},
+	}
 }
 
 // BeginRollout starts a new rollout, which the caller has initialised. If atOnce is not empty, the candidate is known to be good, and the

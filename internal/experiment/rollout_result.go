@@ -6,7 +6,8 @@ import (
 	"math"
 	"slices"
 
-	"github.com/hoistflags/hoist/evaluator/message"
+	"github.com/dustin/go-humanize/english"
+
 	"github.com/hoistflags/hoist/fsm/model"
 	"github.com/hoistflags/hoist/fsm/replay/stateversion"
 	"github.com/hoistflags/hoist/internal/experiment/sequential"
@@ -157,7 +158,7 @@ func (rr *RolloutResult) compare(r *model.Rollout, metric int, stable, candidate
 
 // describeMissingUsers returns a suffix with the users that a metric has at a weight, and those that its margin needs.
 func describeMissingUsers(test sequential.Test, totals sequential.Stratum, weight model.Percent) string {
-	counted := message.Counted(totals.Control.Users+totals.Treatment.Users, "user")
+	counted := english.Plural(int(totals.Control.Users+totals.Treatment.Users), "user", "")
 	if missing, ok := test.MissingUsers(totals, weight); ok {
 		return fmt.Sprintf("; %s%s, and needs about %d more", reasons.MarginUsers, counted, missing)
 	}

@@ -7,8 +7,9 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/dustin/go-humanize/english"
+
 	"github.com/hoistflags/hoist/evaluator"
-	"github.com/hoistflags/hoist/evaluator/message"
 	"github.com/hoistflags/hoist/fsm"
 	"github.com/hoistflags/hoist/fsm/definitions/valuediff"
 	"github.com/hoistflags/hoist/fsm/replay/enddate"
@@ -39,7 +40,7 @@ func Describe(from, to fsm.Content, prune bool) []string {
 		d.object = "segment " + key
 		switch old, now := before[key], after[key]; {
 		case old == nil:
-			d.addLine("new, %d included, %d excluded, %s", len(now.Include), len(now.Exclude), message.Counted(len(now.Rules), "rule"))
+			d.addLine("new, %d included, %d excluded, %s", len(now.Include), len(now.Exclude), english.Plural(len(now.Rules), "rule", ""))
 			d.describeSegmentContent(&evaluator.Segment{}, now)
 		case now != nil:
 			d.describeSegment(old, now)
@@ -82,7 +83,13 @@ func flagSummary(f *evaluator.Flag) string {
 	if f.Enabled {
 		state = "enabled"
 	}
-	return fmt.Sprintf("%s, %s, %s, %s", f.Type, state, message.Counted(len(f.Variants), "variant"), message.Counted(len(f.Rules), "rule"))
+	return fmt.Sprintf(
+		"%s, %s, %s, %s",
+		f.Type,
+		state,
+		english.Plural(len(f.Variants), "variant", ""),
+		english.Plural(len(f.Rules), "rule", ""),
+	)
 }
 
 // diffDescriber collects diff lines. Each starts with the name of the object being compared.

@@ -9,7 +9,8 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/hoistflags/hoist/evaluator/message"
+	"github.com/dustin/go-humanize/english"
+
 	"github.com/hoistflags/hoist/fsm"
 	"github.com/hoistflags/hoist/fsm/model"
 	"github.com/hoistflags/hoist/fsm/replay/itemnode"
@@ -310,7 +311,7 @@ func neededApprovals(state *fsm.State, row *model.Audit, id string) string {
 	}
 	var needs []string
 	if missing := state.WithRequiredApprovals(env, c).Required - c.ValidApprovals(); missing > 0 {
-		needs = append(needs, message.Counted(missing, "more approval"))
+		needs = append(needs, english.Plural(missing, "more approval", ""))
 	}
 	if teams := state.MissingTeams(env, c); len(teams) > 0 {
 		needs = append(needs, "the approval of each of these teams: "+safetext.Clip(strings.Join(teams, ", ")))

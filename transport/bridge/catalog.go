@@ -36,7 +36,8 @@ type Config struct {
 type Protocol struct {
 	// Name is for logs and metrics.
 	Name string
-	// Capacity is the size limit in bytes for flags and omission reasons. Clients would reject a larger document entirely, including its kills.
+	// Capacity is the size limit in bytes for flags and omission reasons. Clients would reject a larger document entirely, including its
+	// kills.
 	Capacity int
 	// Companion is the suffix of the key of a second flag that the translation of a flag reads; may be empty.
 	Companion string

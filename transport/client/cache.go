@@ -224,10 +224,27 @@ func (c *cache) write(to io.Writer, k cacheState) error {
 		}
 	}
 	head, err := json.Marshal(cacheHeader{
-		Tenant: c.tenant, Environment: c.environment, Token: c.token, Position: k.position, Snapshot: p.Revision, ChangedAt: p.ChangedAt,
-		Scope: p.ScopeRevision, Client: p.ClientRevision, Segment: p.SegmentRevision, Floor: p.Floor,
-		Flags: len(p.Flags), Segments: len(p.Segments), Tombstones: p.Tombstones, SchemaVersion: evaluator.NewestSchemaVersion, Unread: k.unread,
-		HasOwners: !p.WithoutOwners, Owners: owners, OwnerRevisions: p.OwnerRevisions, TenantToken: c.tenantToken,
+		Tenant:      c.tenant,
+		Environment: c.environment,
+		Token:       c.token,
+		Position:    k.position,
+		Snapshot:    p.Revision,
+		ChangedAt:   p.ChangedAt,
+		Scope:       p.ScopeRevision,
+		Client:      p.ClientRevision,
+		Segment:     p.SegmentRevision,
+		Floor:       p.Floor,
+		Flags: len(
+			p.Flags,
+		),
+		Segments:       len(p.Segments),
+		Tombstones:     p.Tombstones,
+		SchemaVersion:  evaluator.NewestSchemaVersion,
+		Unread:         k.unread,
+		HasOwners:      !p.WithoutOwners,
+		Owners:         owners,
+		OwnerRevisions: p.OwnerRevisions,
+		TenantToken:    c.tenantToken,
 	})
 	if err != nil {
 		return err

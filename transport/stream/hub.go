@@ -61,7 +61,8 @@ type Position struct {
 	Revision uint64
 }
 
-// Request describes a subscription. SchemaVersion is the newest definition format that the subscriber supports, or 0 if unspecified. Age is the
+// Request describes a subscription. SchemaVersion is the newest definition format that the subscriber supports, or 0 if unspecified. Age is
+// the
 // stream's maximum lifetime, or 0 for no limit.
 type Request struct {
 	Tenant        string
@@ -120,8 +121,12 @@ func (h *Hub) Follow(ctx context.Context, r Request) (*Cursor, error) {
 		return nil, ErrUnknown
 	}
 	followed := feedKey{
-		r.Tenant, r.Environment, schemaVersionOf(r.SchemaVersion), r.MemberEdits && schemaVersionOf(r.SchemaVersion) == evaluator.NewestSchemaVersion,
-		r.Filtered, r.Owners,
+		r.Tenant,
+		r.Environment,
+		schemaVersionOf(r.SchemaVersion),
+		r.MemberEdits && schemaVersionOf(r.SchemaVersion) == evaluator.NewestSchemaVersion,
+		r.Filtered,
+		r.Owners,
 	}
 	served := cmp.Or(r.Filtered, live)
 	verified := served.Snapshot() // taken first: if the history changes during resume, the cursor notices

@@ -46,7 +46,8 @@ func TestParse_IsTheOnlyDurationParser(t *testing.T) {
 		"time\\.Duration +`[^`]*(yaml|koanf|toml|mapstructure):")
 	for _, folder := range []string{"cmd", "cluster", "fsm", "internal", "rollout", "transport"} {
 		require.NoError(t, filepath.WalkDir(filepath.Join("..", "..", "..", folder), func(path string, _ fs.DirEntry, err error) error {
-			isExempt := strings.HasSuffix(path, "_test.go") || strings.Contains(path, "testsupport") || filepath.Base(filepath.Dir(path)) == "duration"
+			isExempt := strings.HasSuffix(path, "_test.go") || strings.Contains(path, "testsupport") ||
+				filepath.Base(filepath.Dir(path)) == "duration"
 			if err != nil || !strings.HasSuffix(path, ".go") || isExempt {
 				return err
 			}

@@ -33,7 +33,8 @@ type Config struct {
 	Start   time.Time // no event is older
 	Arms    int       // at most 250
 	Metrics []Metric
-	// Capacity is the account's capacity in users plus outcomes; 0 means DefaultCapacity. Above it, users are sampled by hash, which affects
+	// Capacity is the account's capacity in users plus outcomes; 0 means DefaultCapacity. Above it, users are sampled by hash, which
+	// affects
 	// all arms equally.
 	Capacity int
 	// Tolerance is how long before the first exposure an outcome may be dated and still count. Timestamps come from different clocks, and

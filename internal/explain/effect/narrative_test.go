@@ -292,9 +292,17 @@ func TestDescribe_EventsThatRevealWrite(t *testing.T) {
 			valueOfFCommand("on", marchInstant, "")),
 		newCase("the write's own kill hides nothing", turnsOff, putF("on"), killF),
 		newCase("a description under a kill", "", putF("on"), killF, putEnabled("f", `"description":"text",`, "on")),
-		newCase("deleting a schedule does not reveal another schedule that follows an edit", "", putAPI("on"), follower("off"), disableAPI,
-			putScheduleOfFCommand(model.Schedule{Action: model.ActionValue, Variant: "red", Start: "2030-01-20T00:00:00.000Z", Permanent: true}),
-			valueOfFCommand("on", marchInstant, "")),
+		newCase(
+			"deleting a schedule does not reveal another schedule that follows an edit",
+			"",
+			putAPI("on"),
+			follower("off"),
+			disableAPI,
+			putScheduleOfFCommand(
+				model.Schedule{Action: model.ActionValue, Variant: "red", Start: "2030-01-20T00:00:00.000Z", Permanent: true},
+			),
+			valueOfFCommand("on", marchInstant, ""),
+		),
 	)
 }
 

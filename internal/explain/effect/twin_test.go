@@ -326,7 +326,10 @@ func (n *node) scheduleRequest(at time.Time, commands ...fsm.Command) (id string
 		return "", err
 	}
 	id = n.devEnv().Changes()[0].ID
-	return id, n.applyAs(model.Actor{Kind: "user", ID: "approver"}, fsm.TransitionChange{Scope: dev, ID: id, Action: fsm.ChangeActionApprove})
+	return id, n.applyAs(
+		model.Actor{Kind: "user", ID: "approver"},
+		fsm.TransitionChange{Scope: dev, ID: id, Action: fsm.ChangeActionApprove},
+	)
 }
 
 // interrupt ends some kills, rollouts and scheduled requests in both nodes, and reports whether it ended any.

@@ -6,8 +6,9 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/dustin/go-humanize/english"
+
 	"github.com/hoistflags/hoist/evaluator"
-	"github.com/hoistflags/hoist/evaluator/message"
 	"github.com/hoistflags/hoist/fsm"
 	"github.com/hoistflags/hoist/fsm/model"
 	"github.com/hoistflags/hoist/fsm/replay/itemnode"
@@ -78,7 +79,7 @@ func describeKeys(action string, keys []string) string {
 	if len(keys) == 0 {
 		return ""
 	}
-	text := action + " " + message.Counted(len(keys), "key") + ": " + strings.Join(keys[:min(len(keys), maxListedKeys)], ", ")
+	text := action + " " + english.Plural(len(keys), "key", "") + ": " + strings.Join(keys[:min(len(keys), maxListedKeys)], ", ")
 	if len(keys) > maxListedKeys {
 		text += ", …"
 	}

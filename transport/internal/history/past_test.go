@@ -110,8 +110,11 @@ func TestChanges_NamesCauseThroughDependencies(t *testing.T) {
 	f.mustApply(putSegmentCommand("beta", "other"), putSegmentCommand("beta", "other", "another"))
 	id := model.RolloutID("p", f.mustApply(startRolloutToBCommand("base", 99_999)).Revision)
 	f.mustApply(fsm.TransitionRollout{Scope: devScope, ID: id, Action: model.RolloutActionAbort, Reason: "test"})
-	f.mustApply(putExperimentCommand("x", "base", 99_999), fsm.TransitionExperiment{Scope: devScope, Key: "x", Action: model.ExperimentStart},
-		fsm.TransitionExperiment{Scope: devScope, Key: "x", Action: model.ExperimentKeep})
+	f.mustApply(
+		putExperimentCommand("x", "base", 99_999),
+		fsm.TransitionExperiment{Scope: devScope, Key: "x", Action: model.ExperimentStart},
+		fsm.TransitionExperiment{Scope: devScope, Key: "x", Action: model.ExperimentKeep},
+	)
 	f.mustApply(fsm.PutSchedule{
 		Scope: devScope, Schedule: &model.Schedule{
 			Flag: "base", Action: model.ActionDisable, Start: model.Instant(f.now + 1500), End: model.Instant(f.now + 2500),

@@ -5,7 +5,8 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/hoistflags/hoist/evaluator/message"
+	"github.com/dustin/go-humanize/english"
+
 	"github.com/hoistflags/hoist/fsm/model"
 	"github.com/hoistflags/hoist/internal/format/phrase"
 )
@@ -119,7 +120,7 @@ func (p *Plan) ReviewNotes(comment string) string {
 	if comment != "" {
 		text.WriteString(comment + "\n")
 	}
-	fmt.Fprintf(&text, "The revert had %s when it was requested.", message.Counted(len(p.Notes), "finding"))
+	fmt.Fprintf(&text, "The revert had %s when it was requested.", english.Plural(len(p.Notes), "finding", ""))
 	for i, n := range p.Notes {
 		line := "\nwarning: " + n.Message
 		if n.Kind == NoteOverride {

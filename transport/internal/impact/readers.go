@@ -8,8 +8,9 @@ import (
 	"strings"
 	"time"
 
+	"github.com/dustin/go-humanize/english"
+
 	"github.com/hoistflags/hoist/evaluator"
-	"github.com/hoistflags/hoist/evaluator/message"
 	"github.com/hoistflags/hoist/fsm"
 	"github.com/hoistflags/hoist/fsm/model"
 	"github.com/hoistflags/hoist/internal/explain/effect"
@@ -101,7 +102,7 @@ func (a audience) describeUnreporting() string {
 		return ""
 	}
 	return fmt.Sprintf(", but %s cannot report attributes and may use it (%s)",
-		message.Counted(len(a.unreporting), "connected client"), summarize(a.unreporting, ", "))
+		english.Plural(len(a.unreporting), "connected client", ""), summarize(a.unreporting, ", "))
 }
 
 // checkReaders warns about each changed flag that a connected client cannot read, and each other flag that it can no longer read.
@@ -126,14 +127,14 @@ func (checker *Checker) checkReaders(state *fsm.State, env *fsm.Environment, c *
 			reasons = checker.catalogs.omittedFlags(catalogID{scope, r.protocol}, c, written)
 		}
 		r.addScheduledLosses(reasons, state, env, c.scheduled)
-		count, keys := message.Counted(len(names), "connected client"), slices.Sorted(maps.Keys(reasons))
+		count, keys := english.Plural(len(names), "connected client", ""), slices.Sorted(maps.Keys(reasons))
 		for ; len(keys) > 0 && len(out.warnings) < maxPerCheck; keys = keys[1:] {
 			out.warnings = append(out.warnings, problem.New(problem.Unreadable, "%s cannot read flag %s (%s): %s",
 				count, keys[0], summarize(names, ", "), reasons[keys[0]]).About(model.ObjectFlag, keys[0]))
 		}
 		if len(keys) > 0 {
 			out.caveats = append(out.caveats, problem.New(problem.Unreadable, "%s cannot read %s (%s): %s",
-				count, message.Counted(len(keys), "more flag"), summarize(names, ", "), joinKeys(keys)))
+				count, english.Plural(len(keys), "more flag", ""), summarize(names, ", "), joinKeys(keys)))
 		}
 	}
 	return out

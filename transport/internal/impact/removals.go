@@ -7,7 +7,8 @@ import (
 	"strings"
 	"time"
 
-	"github.com/hoistflags/hoist/evaluator/message"
+	"github.com/dustin/go-humanize/english"
+
 	"github.com/hoistflags/hoist/fsm"
 	"github.com/hoistflags/hoist/fsm/definitions/cleanup"
 	"github.com/hoistflags/hoist/fsm/model"
@@ -146,7 +147,7 @@ func (r removal) describeUse(u *hoistv1.FlagUsage) string {
 	}
 	details := fmt.Sprintf("last %s ago", max(time.Since(last).Round(time.Second), time.Second))
 	if n := u.GetEvaluations(); n > 0 && !r.clientsOnly {
-		details = message.Counted(int(n), "evaluation") + " in 24h, " + details
+		details = english.Plural(int(n), "evaluation", "") + " in 24h, " + details
 	}
 	if len(u.GetThrough()) > 0 && !r.clientsOnly {
 		details += ", as a prerequisite of " + summarize(u.GetThrough(), ", ")

@@ -4,7 +4,8 @@ import (
 	"maps"
 	"slices"
 
-	"github.com/hoistflags/hoist/evaluator/message"
+	"github.com/dustin/go-humanize/english"
+
 	"github.com/hoistflags/hoist/fsm"
 	"github.com/hoistflags/hoist/fsm/model"
 	"github.com/hoistflags/hoist/transport/internal/problem"
@@ -32,7 +33,7 @@ func triggerWarnings(state *fsm.State, w Write, c *changes) problem.List {
 	var out findings
 	for _, key := range slices.Sorted(maps.Keys(effects)) {
 		if n := triggers[key]; n > 0 {
-			warning := problem.New(problem.Trigger, "flag %s is named by %s; %s", key, message.Counted(n, "trigger token"), effects[key])
+			warning := problem.New(problem.Trigger, "flag %s is named by %s; %s", key, english.Plural(n, "trigger token", ""), effects[key])
 			out.warnings = append(out.warnings, warning.About(model.ObjectFlag, key).WithCommand("to find them", "hoist token list"))
 		}
 	}

@@ -9,7 +9,8 @@ import (
 	"sync"
 	"time"
 
-	"github.com/hoistflags/hoist/evaluator/message"
+	"github.com/dustin/go-humanize/english"
+
 	"github.com/hoistflags/hoist/fsm"
 	"github.com/hoistflags/hoist/fsm/model"
 	hoistv1 "github.com/hoistflags/hoist/transport/api/hoist/v1"
@@ -116,7 +117,7 @@ func mergeFindings(results []findings) (warnings problem.List) {
 	for _, r := range results {
 		warnings, gaps = append(warnings, r.warnings[:min(len(r.warnings), maxPerCheck)]...), append(gaps, r.gaps...)
 		if more := len(r.warnings) - maxPerCheck; more > 0 {
-			warnings = append(warnings, problem.New(r.warnings[maxPerCheck].Code, "%s not shown", message.Counted(more, "more warning")))
+			warnings = append(warnings, problem.New(r.warnings[maxPerCheck].Code, "%s not shown", english.Plural(more, "more warning", "")))
 		}
 		warnings = append(warnings, r.caveats...)
 	}

@@ -82,7 +82,10 @@ func addPlan(m *hoistv1.ChangedItem, env *fsm.Environment, c *fsm.Change, comman
 		}
 	case fsm.TransitionExperiment:
 		markAction(m, actionRecord{Move: string(command.Action), Variant: command.Variant, Reason: command.Reason})
-		if x, ok := env.Experiment(command.Key); ok && (command.Action == model.ExperimentStart || command.Action == model.ExperimentResume) {
+		if x, ok := env.Experiment(
+			command.Key,
+		); ok &&
+			(command.Action == model.ExperimentStart || command.Action == model.ExperimentResume) {
 			m.After = planJSON(&x.ExperimentPlan)
 			for _, line := range experimentPlanLines(&x.ExperimentPlan) {
 				addDetails(m, detail(detailSetting, "%s", line))

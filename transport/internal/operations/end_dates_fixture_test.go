@@ -95,7 +95,11 @@ func hourlyTrials(count int) enddate.Dates {
 // endSchedule returns the command that sets the end date of a target as a schedule.
 func endSchedule(scope model.Scope, key string, hours int) fsm.Command {
 	return fsm.PutSchedule{Scope: scope, Schedule: &model.Schedule{
-		Flag: "trial", Action: model.ActionRemoveTarget, TargetingKey: key, Start: model.Instant(enddate.Parse(dateIn(hours))), Permanent: true,
+		Flag:         "trial",
+		Action:       model.ActionRemoveTarget,
+		TargetingKey: key,
+		Start:        model.Instant(enddate.Parse(dateIn(hours))),
+		Permanent:    true,
 	}}
 }
 

@@ -109,7 +109,15 @@ func TestEndDates_RequestsOfVersion7(t *testing.T) {
 		f.apply(endSchedule(dev, "acme", 1))
 		f.passHours(1)
 		put := fsm.PutFlag{Scope: dev, Flag: trialFlag(t, `"acme","globex"`)}
-		f.apply(fsm.OpenChange{Scope: dev, Title: "permanent", Files: true, Commands: []fsm.Command{put}, Named: []string{"flag/trial/targets/"}})
+		f.apply(
+			fsm.OpenChange{
+				Scope:    dev,
+				Title:    "permanent",
+				Files:    true,
+				Commands: []fsm.Command{put},
+				Named:    []string{"flag/trial/targets/"},
+			},
+		)
 		f.upgrade()
 		require.NoError(t, f.applyRequest())
 		require.Equal(t, []string{"acme", "globex"}, f.servedKeys())

@@ -29,7 +29,8 @@ func (e Experiments) Put(ctx context.Context, req Request, scope model.Scope, pl
 	return receipt, nil
 }
 
-// Transition performs an action: start, pause, resume, ship, keep or archive. fsm checks that the current state permits it. With enable, a start
+// Transition performs an action: start, pause, resume, ship, keep or archive. fsm checks that the current state permits it. With enable, a
+// start
 // first enables the flag if it is disabled.
 func (e Experiments) Transition(ctx context.Context, req Request, c fsm.TransitionExperiment, enable bool) (*hoistv1.Receipt, error) {
 	const code = "experiment.enable"

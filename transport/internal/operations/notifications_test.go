@@ -174,8 +174,17 @@ func TestNotificationTest_WaitsForResult(t *testing.T) {
 		requireTest(t.Context(), &hoistv1.WriteOptions{DryRun: true}, "", 0)
 
 		applyAsNotifier(f, fsm.EnqueueNotifications{From: f.state().NextToNotify(), Next: f.state().NextToNotify() + 1,
-			Notifications: []fsm.AddressedNotification{{To: []string{target.Queue()},
-				Notification: fsm.Notification{Kind: "flag.killed", Tenant: dev.Tenant, Subject: "flag/a", Revision: f.state().Index() + 1}}}})
+			Notifications: []fsm.AddressedNotification{
+				{
+					To: []string{target.Queue()},
+					Notification: fsm.Notification{
+						Kind:     "flag.killed",
+						Tenant:   dev.Tenant,
+						Subject:  "flag/a",
+						Revision: f.state().Index() + 1,
+					},
+				},
+			}})
 		recordDeliveryAttempt(f, target.Queue(), "status 503")
 		time.AfterFunc(time.Second, func() { recordDeliveryAttempt(f, target.TestQueue(), "") })
 		requireTest(t.Context(), &hoistv1.WriteOptions{RequestId: "test"}, "delivered", time.Second)

@@ -87,7 +87,8 @@ func (rollouts Rollouts) List(caller auth.Caller, r *hoistv1.ListRolloutsRequest
 // MovePartialAbort is an abort with a percentage.
 const MovePartialAbort = "abort-to"
 
-// Transition performs an operator action such as pause, promote or abort. fsm checks that the current phase permits it. The reason is also the
+// Transition performs an operator action such as pause, promote or abort. fsm checks that the current phase permits it. The reason is also
+// the
 // default comment.
 func (rollouts Rollouts) Transition(ctx context.Context, req Request, r *hoistv1.MoveRolloutRequest) (*hoistv1.MoveRolloutResponse, error) {
 	req.setDefaultComment(r.GetReason())

@@ -8,7 +8,8 @@ import (
 	"strings"
 	"time"
 
-	"github.com/hoistflags/hoist/evaluator/message"
+	"github.com/dustin/go-humanize/english"
+
 	"github.com/hoistflags/hoist/fsm"
 	"github.com/hoistflags/hoist/fsm/model"
 	"github.com/hoistflags/hoist/internal/explain/sentence"
@@ -213,7 +214,8 @@ func lastCompletion(env *fsm.Environment, r *model.Rollout) (last *model.Rollout
 func supersededBy(env *fsm.Environment, r *model.Rollout) *model.Rollout {
 	for _, other := range env.Rollouts() {
 		isReplaced := other.Phase.Live() || other.Phase == model.PhaseSuperseded && other.Revision == r.Revision
-		if isReplaced && other.ID != r.ID && other.Flag == r.Flag && other.Controls == r.Controls && other.Plan().Target.Equal(r.Plan().Target) {
+		if isReplaced && other.ID != r.ID && other.Flag == r.Flag && other.Controls == r.Controls &&
+			other.Plan().Target.Equal(r.Plan().Target) {
 			return other
 		}
 	}
@@ -294,7 +296,7 @@ func (t flagTraffic) describe(p *model.Plan) string {
 func (t flagTraffic) describeGaps() string {
 	text := "the list of applications may be incomplete: " + t.gaps[0]
 	if more := len(t.gaps) - 1; more > 0 {
-		text += " (and " + message.Counted(more, "other reason") + ")"
+		text += " (and " + english.Plural(more, "other reason", "") + ")"
 	}
 	return text
 }

@@ -296,7 +296,14 @@ func TestPromotion_KeepsTheUsersOfTheTarget(t *testing.T) {
 			start := payRollout(t, 10, "")
 			start.Scope, start.Plan.Resalt = staging, true
 			f.apply(start)
-			f.apply(fsm.TransitionRollout{Scope: staging, ID: f.env(staging).LiveRollouts()[0].ID, Action: model.RolloutActionAbort, Reason: "x"})
+			f.apply(
+				fsm.TransitionRollout{
+					Scope:  staging,
+					ID:     f.env(staging).LiveRollouts()[0].ID,
+					Action: model.RolloutActionAbort,
+					Reason: "x",
+				},
+			)
 			f.mustPut(staging, payAt(t, 40))
 			promote(f)
 			require.Subset(t, f.payUsers(), users)

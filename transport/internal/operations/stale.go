@@ -12,8 +12,9 @@ import (
 	"google.golang.org/protobuf/types/known/structpb"
 	"google.golang.org/protobuf/types/known/timestamppb"
 
+	"github.com/dustin/go-humanize/english"
+
 	"github.com/hoistflags/hoist/evaluator"
-	"github.com/hoistflags/hoist/evaluator/message"
 	"github.com/hoistflags/hoist/fsm"
 	"github.com/hoistflags/hoist/fsm/definitions/cleanup"
 	hoistv1 "github.com/hoistflags/hoist/transport/api/hoist/v1"
@@ -109,7 +110,7 @@ func describeDoubts(verdicts []cleanup.Verdict) (warnings []string) {
 	if doubted > 0 {
 		warnings = append(warnings,
 			fmt.Sprintf("%s without evaluations may be used by applications that read them in bulk and report no usage: %s",
-				message.Counted(doubted, "flag"), strings.Join(slices.Sorted(maps.Keys(readers)), ", ")))
+				english.Plural(doubted, "flag", ""), strings.Join(slices.Sorted(maps.Keys(readers)), ", ")))
 	}
 	return append(warnings, slices.Sorted(maps.Keys(gaps))...)
 }

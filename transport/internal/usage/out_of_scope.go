@@ -6,7 +6,8 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/hoistflags/hoist/evaluator/message"
+	"github.com/dustin/go-humanize/english"
+
 	"github.com/hoistflags/hoist/fsm"
 	"github.com/hoistflags/hoist/fsm/model"
 	hoistv1 "github.com/hoistflags/hoist/transport/api/hoist/v1"
@@ -42,7 +43,7 @@ func (v view) noteOutOfScope(c *hoistv1.UsageCoverage, state *fsm.State) {
 		list += ", …"
 	}
 	addGap(c, gapScope, "", nil, "applications got FLAG_NOT_FOUND for %s, "+
-		"probably because of the scope of their SDK key; the list omits %s", message.Counted(len(found), "existing flag"), list)
+		"probably because of the scope of their SDK key; the list omits %s", english.Plural(len(found), "existing flag", ""), list)
 }
 
 // creationTime returns when a flag was created, in unix ms, or 0 if that version is no longer retained.

@@ -4,7 +4,8 @@ import (
 	"context"
 	"time"
 
-	"github.com/hoistflags/hoist/evaluator/message"
+	"github.com/dustin/go-humanize/english"
+
 	"github.com/hoistflags/hoist/fsm"
 	"github.com/hoistflags/hoist/fsm/model"
 	"github.com/hoistflags/hoist/transport/internal/changereview"
@@ -31,7 +32,7 @@ func (checker *Checker) approverWarnings(_ context.Context, w *Write) problem.Li
 	if missing == 0 {
 		return nil
 	}
-	users := message.Counted(required-missing, "known user")
+	users := english.Plural(required-missing, "known user", "")
 	if c != nil {
 		users += " other than the author"
 	}
@@ -39,7 +40,7 @@ func (checker *Checker) approverWarnings(_ context.Context, w *Write) problem.Li
 		item = " for " + item
 	}
 	warning := problem.New(problem.TooFewApprovers, "%s requires %s%s, and %s may approve",
-		env.Key(), message.Counted(required, "approval"), item, users)
+		env.Key(), english.Plural(required, "approval", ""), item, users)
 	return problem.List{warning.About(model.ObjectEnvironment, env.Key()).
 		WithRemedy("add approvers or change the policy (SSO users are known only after their first sign-in)")}
 }

@@ -10,12 +10,13 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/dustin/go-humanize/english"
+
 	"github.com/hoistflags/hoist/cmd/hoist/internal/command"
 	"github.com/hoistflags/hoist/cmd/hoist/internal/failure"
 	"github.com/hoistflags/hoist/cmd/hoist/internal/input"
 	"github.com/hoistflags/hoist/cmd/hoist/internal/output"
 	"github.com/hoistflags/hoist/cmd/hoist/internal/timing"
-	"github.com/hoistflags/hoist/evaluator/message"
 )
 
 // benchmark holds the options that the bench commands share.
@@ -86,7 +87,7 @@ func showMeasurements(a *command.App, all []measurement) error {
 func (b *benchmark) measureTargets(ctx context.Context, logf func(string, ...any), clients int, targets []target) ([]measurement, error) {
 	rounds := make([][]roundResult, len(targets))
 	for round := range b.rounds {
-		logf("%s, round %d of %d …", message.Counted(clients, "client"), round+1, b.rounds)
+		logf("%s, round %d of %d …", english.Plural(clients, "client", ""), round+1, b.rounds)
 		for i := range targets {
 			// Rotate the starting target, so that the order does not favor any target.
 			at := (i + round) % len(targets)

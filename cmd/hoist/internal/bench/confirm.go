@@ -10,11 +10,12 @@ import (
 	"slices"
 	"time"
 
+	"github.com/dustin/go-humanize/english"
+
 	"github.com/hoistflags/hoist/cmd/hoist/internal/command"
 	"github.com/hoistflags/hoist/cmd/hoist/internal/output"
 	"github.com/hoistflags/hoist/cmd/hoist/internal/processes"
 	"github.com/hoistflags/hoist/cmd/hoist/internal/timing"
-	"github.com/hoistflags/hoist/evaluator/message"
 	hoistv1 "github.com/hoistflags/hoist/transport/api/hoist/v1"
 )
 
@@ -41,7 +42,7 @@ func benchConfirm(ctx context.Context, a *command.App, sizes []int, o confirmOpt
 	var all []confirmResult
 	v := output.View{Header: []string{"SUBSCRIBERS", "EDGES", "CONFIRM P50 MS", "CONFIRM P99 MS", "REPORTS % OF A CORE", "REPORTS KB EACH"}}
 	for _, size := range sizes {
-		a.Notef("%s …", message.Counted(size, "subscriber"))
+		a.Notef("%s …", english.Plural(size, "subscriber", ""))
 		m, err := measureConfirm(ctx, a, size, o)
 		if err != nil {
 			return err

@@ -11,13 +11,14 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/dustin/go-humanize/english"
+
 	"github.com/hoistflags/hoist/cmd/hoist/internal/command"
 	"github.com/hoistflags/hoist/cmd/hoist/internal/failure"
 	"github.com/hoistflags/hoist/cmd/hoist/internal/output"
 	"github.com/hoistflags/hoist/cmd/hoist/internal/processes"
 	"github.com/hoistflags/hoist/cmd/hoist/internal/remote"
 	"github.com/hoistflags/hoist/cmd/hoist/internal/timing"
-	"github.com/hoistflags/hoist/evaluator/message"
 )
 
 func benchFanoutCommand(a *command.App) *cobra.Command {
@@ -135,7 +136,7 @@ func benchFanout(ctx context.Context, a *command.App, sizes []int, flags, rounds
 	defer pool.closeAll()
 	var all []fanoutResult
 	for _, size := range sizes {
-		a.Notef("%s …", message.Counted(size, "subscriber"))
+		a.Notef("%s …", english.Plural(size, "subscriber", ""))
 		if err := pool.grow(ctx, size); err != nil {
 			return err
 		}

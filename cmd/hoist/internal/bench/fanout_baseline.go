@@ -13,11 +13,12 @@ import (
 	"os/exec"
 	"strconv"
 
+	"github.com/dustin/go-humanize/english"
+
 	"github.com/hoistflags/hoist/cmd/hoist/internal/command"
 	"github.com/hoistflags/hoist/cmd/hoist/internal/output"
 	"github.com/hoistflags/hoist/cmd/hoist/internal/processes"
 	"github.com/hoistflags/hoist/cmd/hoist/internal/remote"
-	"github.com/hoistflags/hoist/evaluator/message"
 	"github.com/hoistflags/hoist/internal/system/freeport"
 	"github.com/hoistflags/hoist/internal/system/launcher"
 )
@@ -78,7 +79,7 @@ func (c fanoutComparison) run(ctx context.Context, a *command.App, sizes []int, 
 	defer bare.subscribers.stop()
 	var all []comparisonResult
 	for _, size := range sizes {
-		a.Notef("%s on each side …", message.Counted(size, "subscriber"))
+		a.Notef("%s on each side …", english.Plural(size, "subscriber", ""))
 		result, err := c.measure(ctx, [2]*fanoutSide{hoist, bare}, size)
 		if err != nil {
 			return err

@@ -8,13 +8,14 @@ import (
 	"slices"
 	"time"
 
+	"github.com/dustin/go-humanize/english"
+
 	"github.com/hoistflags/hoist/cmd/hoist/internal/command"
 	"github.com/hoistflags/hoist/cmd/hoist/internal/output"
 	"github.com/hoistflags/hoist/cmd/hoist/internal/processes"
 	"github.com/hoistflags/hoist/cmd/hoist/internal/remote"
 	"github.com/hoistflags/hoist/cmd/hoist/internal/timing"
 	"github.com/hoistflags/hoist/evaluator"
-	"github.com/hoistflags/hoist/evaluator/message"
 	"github.com/hoistflags/hoist/fsm"
 	hoistv1 "github.com/hoistflags/hoist/transport/api/hoist/v1"
 )
@@ -59,7 +60,7 @@ func benchScopes(ctx context.Context, a *command.App, sizes []int, flags, scopes
 	}
 	var all []scopesResult
 	for _, size := range sizes {
-		a.Notef("%s …", message.Counted(size, "subscriber"))
+		a.Notef("%s …", english.Plural(size, "subscriber", ""))
 		if err := errors.Join(sides[0].pool.grow(ctx, size), sides[1].pool.grow(ctx, size)); err != nil {
 			return err
 		}

@@ -8,13 +8,14 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/dustin/go-humanize/english"
+
 	"github.com/hoistflags/hoist/cmd/hoist/internal/command"
 	"github.com/hoistflags/hoist/cmd/hoist/internal/failure"
 	"github.com/hoistflags/hoist/cmd/hoist/internal/input"
 	"github.com/hoistflags/hoist/cmd/hoist/internal/output"
 	"github.com/hoistflags/hoist/cmd/hoist/internal/processes"
 	"github.com/hoistflags/hoist/cmd/hoist/internal/timing"
-	"github.com/hoistflags/hoist/evaluator/message"
 )
 
 // propagationOptions holds the options of `bench propagation`.
@@ -95,7 +96,7 @@ func measurePropagation(ctx context.Context, a *command.App, p *propagationOptio
 		return propagationResult{}, err
 	}
 	defer func() { err = errors.Join(err, stop()) }()
-	a.Notef("%s …", message.Counted(flags, "flag"))
+	a.Notef("%s …", english.Plural(flags, "flag", ""))
 	first, last := children[0], children[len(children)-1]
 	key, err := loadGeneratedFlags(ctx, a, first.Node, flags)
 	if err != nil {

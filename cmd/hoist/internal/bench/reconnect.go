@@ -11,6 +11,8 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/dustin/go-humanize/english"
+
 	"github.com/hoistflags/hoist/cmd/hoist/internal/command"
 	"github.com/hoistflags/hoist/cmd/hoist/internal/failure"
 	"github.com/hoistflags/hoist/cmd/hoist/internal/input"
@@ -18,7 +20,6 @@ import (
 	"github.com/hoistflags/hoist/cmd/hoist/internal/processes"
 	"github.com/hoistflags/hoist/cmd/hoist/internal/remote"
 	"github.com/hoistflags/hoist/cmd/hoist/internal/timing"
-	"github.com/hoistflags/hoist/evaluator/message"
 	hoistv1 "github.com/hoistflags/hoist/transport/api/hoist/v1"
 )
 
@@ -96,7 +97,7 @@ func benchReconnect(ctx context.Context, a *command.App, r *reconnectOptions) (e
 	ctx, cancelAll := context.WithCancelCause(ctx)
 	defer func() { cancelAll(nil); h.closeAll() }()
 	h.fail = cancelAll
-	a.Notef("%s …", message.Counted(r.subscribers, "subscriber"))
+	a.Notef("%s …", english.Plural(r.subscribers, "subscriber", ""))
 	if err := h.startSubscribers(ctx, r); err != nil {
 		return err
 	}

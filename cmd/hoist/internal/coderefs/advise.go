@@ -6,7 +6,8 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/hoistflags/hoist/evaluator/message"
+	"github.com/dustin/go-humanize/english"
+
 	"github.com/hoistflags/hoist/fsm/definitions/cleanup"
 	hoistv1 "github.com/hoistflags/hoist/transport/api/hoist/v1"
 )
@@ -101,9 +102,9 @@ func adviseUnreferenced(v *hoistv1.StaleFlag, unsearched int, countedDays int32)
 	case status == cleanup.Permanent:
 		return Keep, ""
 	case status == cleanup.Unused && unsearched > 0:
-		return Review, fmt.Sprintf("%s, but the search skipped %s", notFound, message.Counted(unsearched, "path"))
+		return Review, fmt.Sprintf("%s, but the search skipped %s", notFound, english.Plural(unsearched, "path", ""))
 	case status == cleanup.Unused:
-		return Delete, fmt.Sprintf("%s, and not evaluated in the last %s", notFound, message.Counted(countedDays, "day"))
+		return Delete, fmt.Sprintf("%s, and not evaluated in the last %s", notFound, english.Plural(int(countedDays), "day", ""))
 	case use == cleanup.Used:
 		return action, notFound + ", but in use: other code, a flag or a route evaluates it, or its key is computed"
 	case use == cleanup.TooNew:

@@ -8,10 +8,11 @@ import (
 	"errors"
 	"strings"
 
+	"github.com/dustin/go-humanize/english"
+
 	"github.com/hoistflags/hoist/cmd/hoist/internal/failure"
 	"github.com/hoistflags/hoist/cmd/hoist/internal/output"
 	"github.com/hoistflags/hoist/cmd/hoist/internal/remote"
-	"github.com/hoistflags/hoist/evaluator/message"
 	"github.com/hoistflags/hoist/fsm/model"
 	"github.com/hoistflags/hoist/internal/explain/sentence"
 	hoistv1 "github.com/hoistflags/hoist/transport/api/hoist/v1"
@@ -197,7 +198,7 @@ func (a *App) warnOfEdgesBehind(ctx context.Context, n *remote.Node, environment
 	if len(edges) == 0 {
 		return
 	}
-	a.Notef("warning: %s has ended, but the users of %s may still get %s", name, message.Counted(len(edges), "edge"), replaced)
+	a.Notef("warning: %s has ended, but the users of %s may still get %s", name, english.Plural(len(edges), "edge", ""), replaced)
 	for _, edge := range edges[:min(len(edges), maxNamedClients)] {
 		a.Notef("  lagging: %s", edge)
 	}

@@ -12,10 +12,11 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/dustin/go-humanize/english"
+
 	"github.com/hoistflags/hoist/cmd/hoist/internal/command"
 	"github.com/hoistflags/hoist/cmd/hoist/internal/failure"
 	"github.com/hoistflags/hoist/cmd/hoist/internal/timing"
-	"github.com/hoistflags/hoist/evaluator/message"
 	"github.com/hoistflags/hoist/examples"
 	"github.com/hoistflags/hoist/internal/explain/sentence"
 	hoistv1 "github.com/hoistflags/hoist/transport/api/hoist/v1"
@@ -162,7 +163,7 @@ func (r proxiedResult) violations() string {
 			fmt.Sprintf("%.1f %% of requests reached the broken version, whose weight was %g %%", r.Broken.sharePct(), r.Broken.StepPct))
 	}
 	if lost := r.Broken.Lost + r.Repaired.Lost; lost > 0 {
-		problems = append(problems, fmt.Sprintf("%s reached no version", message.Counted(lost, "request")))
+		problems = append(problems, fmt.Sprintf("%s reached no version", english.Plural(int(lost), "request", "")))
 	}
 	return strings.Join(problems, "; ")
 }

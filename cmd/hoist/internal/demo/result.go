@@ -7,12 +7,13 @@ import (
 	"strings"
 	"time"
 
+	"github.com/dustin/go-humanize/english"
+
 	"github.com/hoistflags/hoist/cmd/hoist/internal/command"
 	"github.com/hoistflags/hoist/cmd/hoist/internal/failure"
 	"github.com/hoistflags/hoist/cmd/hoist/internal/output"
 	"github.com/hoistflags/hoist/cmd/hoist/internal/processes"
 	"github.com/hoistflags/hoist/cmd/hoist/internal/timing"
-	"github.com/hoistflags/hoist/evaluator/message"
 )
 
 // result is the outcome of a demo, and the output of -o json.
@@ -111,13 +112,13 @@ func (r *result) violations() string {
 	}
 	if r.FailedEvaluations > 0 {
 		problems = append(problems,
-			fmt.Sprintf("%s failed; first error: %s", message.Counted(r.FailedEvaluations, "evaluation"), r.firstError))
+			fmt.Sprintf("%s failed; first error: %s", english.Plural(int(r.FailedEvaluations), "evaluation", ""), r.firstError))
 	}
 	if r.LostWrites > 0 {
-		problems = append(problems, fmt.Sprintf("lost %s", message.Counted(r.LostWrites, "acknowledged write")))
+		problems = append(problems, fmt.Sprintf("lost %s", english.Plural(r.LostWrites, "acknowledged write", "")))
 	}
 	if r.BackwardReads > 0 {
-		problems = append(problems, fmt.Sprintf("%s went backward", message.Counted(r.BackwardReads, "read")))
+		problems = append(problems, fmt.Sprintf("%s went backward", english.Plural(int(r.BackwardReads), "read", "")))
 	}
 	if breach := r.canaryViolations(); r.canariesFinished && breach != "" {
 		problems = append(problems, breach)

@@ -6,10 +6,11 @@ import (
 	"context"
 	"fmt"
 
+	"github.com/dustin/go-humanize/english"
+
 	"github.com/hoistflags/hoist/cmd/hoist/internal/command"
 	"github.com/hoistflags/hoist/cmd/hoist/internal/remote"
 	"github.com/hoistflags/hoist/evaluator"
-	"github.com/hoistflags/hoist/evaluator/message"
 	"github.com/hoistflags/hoist/fsm"
 	"github.com/hoistflags/hoist/fsm/model"
 	"github.com/hoistflags/hoist/internal/format/planfile"
@@ -109,7 +110,7 @@ func Definitions(content fsm.Content) map[string]any {
 // Applied summarizes how much an apply changed. The response to a replayed request has only the number of items, not the list of changes.
 func Applied(done *hoistv1.ApplyResponse) string {
 	if r := done.GetReceipt(); r.GetReplayed() {
-		return fmt.Sprintf("%s changed (`hoist audit list` shows them)", message.Counted(r.GetItems(), "item"))
+		return fmt.Sprintf("%s changed (`hoist audit list` shows them)", english.Plural(int(r.GetItems()), "item", ""))
 	}
-	return message.Counted(len(done.GetChanges()), "change")
+	return english.Plural(len(done.GetChanges()), "change", "")
 }

@@ -14,10 +14,11 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/dustin/go-humanize/english"
+
 	"github.com/hoistflags/hoist/cmd/hoist/internal/command"
 	"github.com/hoistflags/hoist/cmd/hoist/internal/failure"
 	"github.com/hoistflags/hoist/cmd/hoist/internal/output"
-	"github.com/hoistflags/hoist/evaluator/message"
 	"github.com/hoistflags/hoist/fsm"
 	"github.com/hoistflags/hoist/fsm/model"
 	"github.com/hoistflags/hoist/internal/format/phrase"
@@ -119,7 +120,7 @@ func Load(a *command.App, s *Source) (*Loaded, error) {
 		if len(Definitions(l.Content)) > 0 {
 			try += ", or skip them with --skip-invalid"
 		}
-		return nil, failure.New(try, "%s in %s; nothing was applied", message.Counted(n, "error"), s.Path)
+		return nil, failure.New(try, "%s in %s; nothing was applied", english.Plural(n, "error", ""), s.Path)
 	}
 	if len(l.skipped) > 0 {
 		a.Notef("skipped %d: %s", len(l.skipped), strings.Join(l.skipped, ", "))
@@ -240,10 +241,14 @@ func ParseSources(sources ...manifest.Source) *Loaded {
 	}
 	slices.Sort(l.skipped)
 	l.skipped = slices.Compact(l.skipped)
-	l.Summary = fmt.Sprintf("%s and %s", message.Counted(len(l.Content.Flags), "flag"), message.Counted(len(l.Content.Segments), "segment"))
+	l.Summary = fmt.Sprintf(
+		"%s and %s",
+		english.Plural(len(l.Content.Flags), "flag", ""),
+		english.Plural(len(l.Content.Segments), "segment", ""),
+	)
 	if n := len(l.Content.Templates); n > 0 {
-		l.Summary = fmt.Sprintf("%s, %s and %s", message.Counted(len(l.Content.Flags), "flag"),
-			message.Counted(len(l.Content.Segments), "segment"), message.Counted(n, "template"))
+		l.Summary = fmt.Sprintf("%s, %s and %s", english.Plural(len(l.Content.Flags), "flag", ""),
+			english.Plural(len(l.Content.Segments), "segment", ""), english.Plural(n, "template", ""))
 	}
 	return l
 }
@@ -307,8 +312,8 @@ func fromCloudBees(got *cloudbees.Imported, folder string) *Loaded {
 	}
 	sum := got.Summary
 	l.Summary = fmt.Sprintf("%s, %d of them disabled, %d archived, %s, %s, %s",
-		message.Counted(sum.Flags, "flag"), sum.Disabled, sum.Archived, message.Counted(sum.Groups, "target group"),
-		message.Counted(sum.Splits, "split"), message.Counted(sum.Schedules, "schedule"))
+		english.Plural(sum.Flags, "flag", ""), sum.Disabled, sum.Archived, english.Plural(sum.Groups, "target group", ""),
+		english.Plural(sum.Splits, "split", ""), english.Plural(sum.Schedules, "schedule", ""))
 	return l
 }
 
@@ -343,7 +348,7 @@ func PrintFindings(a *command.App, list manifest.Findings) {
 	}
 	for _, s := range []manifest.Severity{manifest.SeverityError, manifest.SeverityWarning} {
 		if more := count[s] - maxShownFindings[s]; more > 0 {
-			a.Notef("… and %s; hoist validate shows all", message.Counted(more, "more "+string(s)))
+			a.Notef("… and %s; hoist validate shows all", english.Plural(more, "more "+string(s), ""))
 		}
 	}
 }

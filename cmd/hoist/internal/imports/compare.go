@@ -11,9 +11,10 @@ import (
 	"io"
 	"sync/atomic"
 
+	"github.com/dustin/go-humanize/english"
+
 	"github.com/hoistflags/hoist/cmd/hoist/internal/failure"
 	"github.com/hoistflags/hoist/evaluator"
-	"github.com/hoistflags/hoist/evaluator/message"
 	"github.com/hoistflags/hoist/internal/format/charset"
 	"github.com/hoistflags/hoist/internal/importer"
 )
@@ -246,9 +247,9 @@ func (c *comparison) printSummary() (err error) {
 	}
 	incomplete := c.incomplete.Load()
 	if c.Output == "table" {
-		c.Print("%s compared, %d disagree\n", message.Counted(c.compared, "result"), c.disagreed)
+		c.Print("%s compared, %d disagree\n", english.Plural(c.compared, "result", ""), c.disagreed)
 		if incomplete > 0 {
-			c.Print("%s only partly compared\n", message.Counted(incomplete, "batch"))
+			c.Print("%s only partly compared\n", english.Plural(int(incomplete), "batch", ""))
 		}
 	} else {
 		err = c.ShowJSON(map[string]any{

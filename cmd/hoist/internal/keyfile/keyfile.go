@@ -13,8 +13,9 @@ import (
 	"strings"
 	"unicode"
 
+	"github.com/dustin/go-humanize/english"
+
 	"github.com/hoistflags/hoist/evaluator"
-	"github.com/hoistflags/hoist/evaluator/message"
 )
 
 // Options correspond to the command-line options that error messages name. The zero value reads one column without a header.
@@ -65,7 +66,7 @@ func (t *tally) add(line int) {
 func (t *table) collect(literal bool) (*Result, error) {
 	result := &Result{Keys: make([]string, 0, len(t.rows))}
 	if t.titles > 0 {
-		result.Notes = append(result.Notes, "skipped "+message.Counted(t.titles, "row")+" above the header")
+		result.Notes = append(result.Notes, "skipped "+english.Plural(t.titles, "row", "")+" above the header")
 	}
 	if t.header != nil {
 		result.Notes = append(result.Notes, fmt.Sprintf("skipped the header %.80q in line %d", t.header.cell(t.column), t.header.line))
@@ -104,7 +105,7 @@ func (t *table) collect(literal bool) (*Result, error) {
 	note := func(rows tally, noun, format string) {
 		if rows.count > 0 {
 			result.Notes = append(result.Notes,
-				fmt.Sprintf(format+", the first in line %d", message.Counted(rows.count, noun), rows.firstLine))
+				fmt.Sprintf(format+", the first in line %d", english.Plural(rows.count, noun, ""), rows.firstLine))
 		}
 	}
 	note(headers, "repeated header", "skipped %s")

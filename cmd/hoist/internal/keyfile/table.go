@@ -8,7 +8,7 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/hoistflags/hoist/evaluator/message"
+	"github.com/dustin/go-humanize/english"
 )
 
 // headerRows is how many rows are searched for a header below titles.
@@ -137,7 +137,11 @@ func (t *table) takeHeader(o Options) error {
 	last := t.rows[captions-1]
 	name := last.cell(t.column)
 	if captions == 1 && !o.Header {
-		return fmt.Errorf("%.80q in line %d could be a header or a key; pass --header to skip it, or --no-header to keep it", name, last.line)
+		return fmt.Errorf(
+			"%.80q in line %d could be a header or a key; pass --header to skip it, or --no-header to keep it",
+			name,
+			last.line,
+		)
 	}
 	return fmt.Errorf("%.80q in line %d could be a header below a title, or a key; pass --column %.80q to read the keys below it, "+
 		"or --no-header to keep every row", name, last.line, name)
@@ -186,7 +190,14 @@ func (t *table) checkWidths() error {
 			if t.header == nil {
 				remedy += ", or pass --column NAME to skip titles above the header"
 			}
-			return fmt.Errorf("line %d has %s, but line %d has %d; %s", r.line, message.Counted(n, "column"), reference.line, width, remedy)
+			return fmt.Errorf(
+				"line %d has %s, but line %d has %d; %s",
+				r.line,
+				english.Plural(n, "column", ""),
+				reference.line,
+				width,
+				remedy,
+			)
 		}
 	}
 	return nil

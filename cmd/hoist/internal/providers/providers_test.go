@@ -54,7 +54,12 @@ func TestProviders_AreComplete_Long(t *testing.T) {
 			}
 			plan := model.Plan{Steps: []model.Step{{Analysis: &model.StepAnalysis{Metrics: []model.Metric{m}}}}}
 			isGated := fsm.NewStore().State().CheckSupported(fsm.StartRollout{Plan: &plan}) != nil
-			require.Equal(t, !slices.Contains(releasedProviders, name), isGated, "step 2: gate a new provider in StartRollout.minStateVersion")
+			require.Equal(
+				t,
+				!slices.Contains(releasedProviders, name),
+				isGated,
+				"step 2: gate a new provider in StartRollout.minStateVersion",
+			)
 			require.ErrorContains(t, plan.Check(), "/metrics/0/"+name+"/", "step 2: validate must reject empty settings")
 			if !slices.Contains(computedProviders, name) {
 				requireProviderClient(t, &m, settings.Elem())

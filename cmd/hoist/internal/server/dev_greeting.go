@@ -9,11 +9,12 @@ import (
 	"os"
 	"strings"
 
+	"github.com/dustin/go-humanize/english"
+
 	"github.com/hoistflags/hoist/cmd/hoist/internal/command"
 	"github.com/hoistflags/hoist/cmd/hoist/internal/input"
 	"github.com/hoistflags/hoist/cmd/hoist/internal/output"
 	"github.com/hoistflags/hoist/cmd/hoist/internal/remote"
-	"github.com/hoistflags/hoist/evaluator/message"
 	hoistv1 "github.com/hoistflags/hoist/transport/api/hoist/v1"
 )
 
@@ -139,7 +140,7 @@ func (g *greeting) write(w io.Writer, showsTokens bool) {
 
 // describeFlags returns the number of flags and their origin.
 func (g *greeting) describeFlags() string {
-	count := message.Counted(g.flags, "flag")
+	count := english.Plural(g.flags, "flag", "")
 	if g.flags == 0 {
 		count = "no flags"
 	}

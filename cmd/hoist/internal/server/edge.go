@@ -341,7 +341,10 @@ func (o *edgeOptions) openReplicas(vars input.Variables, sources *federation.Sou
 		if err != nil {
 			return nil, errors.Join(failure.New("--upstream http://127.0.0.1:7700", "upstream: %v", err), closeReplicas(out))
 		}
-		out = append(out, transport.Followed{Tenant: o.tenant, Environment: environment, Replica: replica, Federated: sources.In(environment)})
+		out = append(
+			out,
+			transport.Followed{Tenant: o.tenant, Environment: environment, Replica: replica, Federated: sources.In(environment)},
+		)
 	}
 	return out, nil
 }

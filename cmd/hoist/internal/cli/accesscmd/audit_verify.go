@@ -12,11 +12,12 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/dustin/go-humanize/english"
+
 	"github.com/hoistflags/hoist/cluster"
 	"github.com/hoistflags/hoist/cluster/archive"
 	"github.com/hoistflags/hoist/cmd/hoist/internal/command"
 	"github.com/hoistflags/hoist/cmd/hoist/internal/failure"
-	"github.com/hoistflags/hoist/evaluator/message"
 	"github.com/hoistflags/hoist/fsm/model"
 	hoistv1 "github.com/hoistflags/hoist/transport/api/hoist/v1"
 )
@@ -59,10 +60,10 @@ of an earlier export. The rollout log has its own hash chain and is checked too.
 						"; if events have expired, pass the last expired one to --after"
 				}
 				return failure.New(hint, "the audit log is damaged or incomplete: %s, the first at event %d",
-					message.Counted(n, "finding"), report.Findings[0].Seq)
+					english.Plural(n, "finding", ""), report.Findings[0].Seq)
 			}
 			a.Print("%s, %d to %d, complete and unaltered; the last has hash %s\n",
-				message.Counted(report.Events, "event"), report.First, report.Last, report.Hash)
+				english.Plural(int(report.Events), "event", ""), report.First, report.Last, report.Hash)
 			if report.Expired > 0 {
 				a.Print("events 1 to %d have expired (archive_retention); the last of them was written at %s\n", report.Expired,
 					time.UnixMilli(report.ExpiredAt).UTC().Format(time.RFC3339))
@@ -134,7 +135,7 @@ func verifyFiles(dir string) (auditVerification, error) {
 			return auditVerification{}, err
 		}
 	}
-	scope := fmt.Sprintf("the files in %s, and the rollout log with %s", audit, message.Counted(records.Events, "record"))
+	scope := fmt.Sprintf("the files in %s, and the rollout log with %s", audit, english.Plural(int(records.Events), "record", ""))
 	switch inspection, err := cluster.Inspect(dir); {
 	case err != nil:
 		scope += fmt.Sprintf("; missing events at the end cannot be detected, because the state cannot be read (%v)", err)

@@ -10,10 +10,11 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/dustin/go-humanize/english"
+
 	"github.com/hoistflags/hoist/cmd/hoist/internal/command"
 	"github.com/hoistflags/hoist/cmd/hoist/internal/output"
 	"github.com/hoistflags/hoist/cmd/hoist/internal/remote"
-	"github.com/hoistflags/hoist/evaluator/message"
 	"github.com/hoistflags/hoist/fsm"
 	"github.com/hoistflags/hoist/fsm/model"
 	hoistv1 "github.com/hoistflags/hoist/transport/api/hoist/v1"
@@ -170,7 +171,7 @@ func printOffboardReport(a *command.App, r *hoistv1.OffboardReport, dryRun bool)
 	if dryRun {
 		revoked = "Would be revoked"
 	}
-	tokens(fmt.Sprintf("%s, with %s:", revoked, message.Counted(len(r.GetEndedSessions()), "session")), r.GetRevokedTokens())
+	tokens(fmt.Sprintf("%s, with %s:", revoked, english.Plural(len(r.GetEndedSessions()), "session", "")), r.GetRevokedTokens())
 	items("Approvals that stop counting; another approver must give them:", r.GetVoidApprovals())
 	tokens(
 		"Service tokens that stay valid. For each, run hoist token create with another --owner, deploy the new token, then run hoist token revoke ID:",

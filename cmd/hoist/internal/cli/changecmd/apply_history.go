@@ -9,11 +9,12 @@ import (
 	"connectrpc.com/connect"
 	"github.com/spf13/cobra"
 
+	"github.com/dustin/go-humanize/english"
+
 	"github.com/hoistflags/hoist/cmd/hoist/internal/command"
 	"github.com/hoistflags/hoist/cmd/hoist/internal/failure"
 	"github.com/hoistflags/hoist/cmd/hoist/internal/flagfiles"
 	"github.com/hoistflags/hoist/cmd/hoist/internal/remote"
-	"github.com/hoistflags/hoist/evaluator/message"
 	"github.com/hoistflags/hoist/internal/admission/freetext"
 	hoistv1 "github.com/hoistflags/hoist/transport/api/hoist/v1"
 	"github.com/hoistflags/hoist/transport/client"
@@ -132,7 +133,7 @@ func (h *historyApply) read(ctx context.Context, c flagfiles.Commit) (*flagfiles
 		return l, nil
 	}
 	return nil, failure.New("commit a correction, or skip the errors with --skip-invalid",
-		"%s in commit %.12s", message.Counted(l.Findings.Errors(), "error"), c.ID)
+		"%s in commit %.12s", english.Plural(l.Findings.Errors(), "error", ""), c.ID)
 }
 
 func (h *historyApply) apply(ctx context.Context, c flagfiles.Commit, l *flagfiles.Loaded) error {

@@ -12,12 +12,13 @@ import (
 
 	"google.golang.org/protobuf/proto"
 
+	"github.com/dustin/go-humanize/english"
+
 	"github.com/hoistflags/hoist/cmd/hoist/internal/command"
 	"github.com/hoistflags/hoist/cmd/hoist/internal/failure"
 	"github.com/hoistflags/hoist/cmd/hoist/internal/flagfiles"
 	"github.com/hoistflags/hoist/cmd/hoist/internal/output"
 	"github.com/hoistflags/hoist/cmd/hoist/internal/remote"
-	"github.com/hoistflags/hoist/evaluator/message"
 	"github.com/hoistflags/hoist/fsm"
 	hoistv1 "github.com/hoistflags/hoist/transport/api/hoist/v1"
 )
@@ -132,7 +133,7 @@ func showDiff(ctx context.Context, a *command.App, n *remote.Node, response *hoi
 		a.Notef("%s matches the %s in %s", n.Environment, l.Summary, path)
 		return nil
 	}
-	a.Notef("%s between %s and %s", message.Counted(len(response.GetChanges()), "difference"), path, n.Environment)
+	a.Notef("%s between %s and %s", english.Plural(len(response.GetChanges()), "difference", ""), path, n.Environment)
 	return &failure.Error{Code: failure.ExitDifferent}
 }
 

@@ -7,11 +7,12 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/dustin/go-humanize/english"
+
 	"github.com/hoistflags/hoist/cmd/hoist/internal/command"
 	"github.com/hoistflags/hoist/cmd/hoist/internal/failure"
 	"github.com/hoistflags/hoist/cmd/hoist/internal/output"
 	"github.com/hoistflags/hoist/cmd/hoist/internal/remote"
-	"github.com/hoistflags/hoist/evaluator/message"
 	"github.com/hoistflags/hoist/fsm"
 	hoistv1 "github.com/hoistflags/hoist/transport/api/hoist/v1"
 )
@@ -145,7 +146,7 @@ func reportPendingApproval(a *command.App, p *hoistv1.Promotion, execute bool) e
 			Code: failure.ExitPaused,
 			Try:  next,
 			Message: fmt.Sprintf("%s needs %s, so nothing was executed", p.GetTargetEnvironment(),
-				message.Counted(int(p.GetRequiredApprovals()), "approval")),
+				english.Plural(int(p.GetRequiredApprovals()), "approval", "")),
 		}
 	}
 	a.Notef("%s", next)
@@ -227,7 +228,7 @@ func promotionDiffCommand(a *command.App) *cobra.Command {
 				a.Notef("nothing was compared: no object in %s matches the kind and pattern", r.SourceEnvironment)
 				return nil
 			}
-			a.Notef("%s, %d unchanged", message.Counted(len(response.GetItems()), "difference"), response.GetUnchanged())
+			a.Notef("%s, %d unchanged", english.Plural(len(response.GetItems()), "difference", ""), response.GetUnchanged())
 			if len(response.GetItems()) > 0 {
 				return &failure.Error{Code: failure.ExitDifferent}
 			}
@@ -461,7 +462,7 @@ func promotionDriftCommand(a *command.App) *cobra.Command {
 				return a.ShowMessage(response)
 			}
 			showItems(a, response.GetItems())
-			a.Notef("%s of promotion %s changed since", message.Counted(len(response.GetItems()), "item"), response.GetId())
+			a.Notef("%s of promotion %s changed since", english.Plural(len(response.GetItems()), "item", ""), response.GetId())
 			return nil
 		}),
 	}

@@ -12,12 +12,13 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/dustin/go-humanize/english"
+
 	"github.com/hoistflags/hoist/cluster"
 	"github.com/hoistflags/hoist/cmd/hoist/internal/command"
 	"github.com/hoistflags/hoist/cmd/hoist/internal/failure"
 	"github.com/hoistflags/hoist/cmd/hoist/internal/output"
 	"github.com/hoistflags/hoist/cmd/hoist/internal/remote"
-	"github.com/hoistflags/hoist/evaluator/message"
 	"github.com/hoistflags/hoist/fsm"
 	"github.com/hoistflags/hoist/fsm/replay/duration"
 	"github.com/hoistflags/hoist/internal/format/clustertime"
@@ -388,7 +389,7 @@ func (d *diagnosis) compareServers(ctx context.Context, n *remote.Node, s *hoist
 		d.add(cluster.SeverityWarning, remedy, "%d releases are running: %v", len(versions), slices.Sorted(maps.Keys(versions)))
 	}
 	if consistent {
-		d.add(cluster.SeverityOK, "", "%s responded, with no difference at equal revisions", message.Counted(compared, "server"))
+		d.add(cluster.SeverityOK, "", "%s responded, with no difference at equal revisions", english.Plural(compared, "server", ""))
 	}
 	return responded
 }

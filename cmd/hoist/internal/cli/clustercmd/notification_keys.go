@@ -8,11 +8,12 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/dustin/go-humanize/english"
+
 	"github.com/hoistflags/hoist/cluster"
 	"github.com/hoistflags/hoist/cmd/hoist/internal/command"
 	"github.com/hoistflags/hoist/cmd/hoist/internal/failure"
 	"github.com/hoistflags/hoist/cmd/hoist/internal/remote"
-	"github.com/hoistflags/hoist/evaluator/message"
 	"github.com/hoistflags/hoist/fsm"
 	hoistv1 "github.com/hoistflags/hoist/transport/api/hoist/v1"
 )
@@ -53,7 +54,7 @@ func reportReencryption(a *command.App, response *hoistv1.ReencryptNotificationT
 		}
 	case response.GetReceipt().GetDryRun():
 		a.Print("%s would be encrypted with key %s (dry run, nothing changed)\n",
-			message.Counted(response.GetRemaining(), "notification target"), response.GetKeyId())
+			english.Plural(int(response.GetRemaining()), "notification target", ""), response.GetKeyId())
 	case len(undecryptable) == 0:
 		a.Print("all notification targets are encrypted with key %s\n", response.GetKeyId())
 	}
@@ -78,7 +79,7 @@ func (d *diagnosis) checkNotifications(ctx context.Context, n *remote.Node, prod
 		tenant, key, _ := strings.Cut(failing[0], "/")
 		d.add(cluster.SeverityWarning, "hoist notification get "+key+" --tenant "+tenant,
 			"deliveries to %s fail, including %s",
-			message.Counted(len(failing), "notification target"), strings.Join(failing[:min(len(failing), 5)], ", "))
+			english.Plural(len(failing), "notification target", ""), strings.Join(failing[:min(len(failing), 5)], ", "))
 	}
 }
 
@@ -106,7 +107,7 @@ func (d *diagnosis) checkSecretsKeys(health *hoistv1.NotificationHealthResponse)
 				d.add(cluster.SeverityProblem,
 					"add the key and send SIGHUP; if it is lost, set the URLs and secrets again with hoist notification update",
 					"key %s is not in the secrets_key_file of %s: while it leads, nothing is delivered to %s",
-					id, server.GetName(), message.Counted(health.GetTargetsByKey()[id], "notification target"))
+					id, server.GetName(), english.Plural(int(health.GetTargetsByKey()[id]), "notification target", ""))
 			}
 		}
 	}

@@ -10,10 +10,11 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/dustin/go-humanize/english"
+
 	"github.com/hoistflags/hoist/cmd/hoist/internal/command"
 	"github.com/hoistflags/hoist/cmd/hoist/internal/failure"
 	"github.com/hoistflags/hoist/cmd/hoist/internal/remote"
-	"github.com/hoistflags/hoist/evaluator/message"
 	"github.com/hoistflags/hoist/fsm"
 	hoistv1 "github.com/hoistflags/hoist/transport/api/hoist/v1"
 )
@@ -69,7 +70,7 @@ func confirmEnvDeletion(
 		return nil
 	}
 	a.Notef("%s holds %s and %s. Type its name to delete them all:",
-		key, message.Counted(e.GetFlags(), "flag"), message.Counted(e.GetSegments(), "segment"))
+		key, english.Plural(int(e.GetFlags()), "flag", ""), english.Plural(int(e.GetSegments()), "segment", ""))
 	return confirmName(c, "environment", key)
 }
 

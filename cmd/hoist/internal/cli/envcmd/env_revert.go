@@ -7,11 +7,12 @@ import (
 	"connectrpc.com/connect"
 	"github.com/spf13/cobra"
 
+	"github.com/dustin/go-humanize/english"
+
 	"github.com/hoistflags/hoist/cmd/hoist/internal/command"
 	"github.com/hoistflags/hoist/cmd/hoist/internal/failure"
 	"github.com/hoistflags/hoist/cmd/hoist/internal/flagfiles"
 	"github.com/hoistflags/hoist/cmd/hoist/internal/remote"
-	"github.com/hoistflags/hoist/evaluator/message"
 	"github.com/hoistflags/hoist/fsm"
 	hoistv1 "github.com/hoistflags/hoist/transport/api/hoist/v1"
 	"github.com/hoistflags/hoist/transport/client"
@@ -71,7 +72,7 @@ func (r *envRevert) run(cmd *cobra.Command) error {
 		a.ShowEffect(diff.GetEffect())
 	}
 	flagfiles.ShowChanges(a, diff.GetChanges())
-	summary := message.Counted(len(diff.GetChanges()), "change")
+	summary := english.Plural(len(diff.GetChanges()), "change", "")
 	if skipped := showRevertNotes(a, diff.GetNotes()); skipped > 0 {
 		summary += fmt.Sprintf(", %d skipped", skipped)
 	}

@@ -6,10 +6,11 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/dustin/go-humanize/english"
+
 	"github.com/hoistflags/hoist/cmd/hoist/internal/command"
 	"github.com/hoistflags/hoist/cmd/hoist/internal/output"
 	"github.com/hoistflags/hoist/cmd/hoist/internal/remote"
-	"github.com/hoistflags/hoist/evaluator/message"
 	"github.com/hoistflags/hoist/fsm"
 	hoistv1 "github.com/hoistflags/hoist/transport/api/hoist/v1"
 )
@@ -119,6 +120,6 @@ func confirmTenantDeletion(ctx context.Context, a *command.App, c *cobra.Command
 		w.Conditional, w.IfRevision = true, revision
 	}
 	a.Notef("%s holds %s in %s. Its tokens stop working, and its key cannot be used again. Type %[1]s to delete it:",
-		key, message.Counted(flags, "flag"), message.Counted(len(all.GetEnvironments()), "environment"))
+		key, english.Plural(flags, "flag", ""), english.Plural(len(all.GetEnvironments()), "environment", ""))
 	return confirmName(c, "tenant", key)
 }

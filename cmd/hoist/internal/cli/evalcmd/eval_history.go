@@ -10,11 +10,12 @@ import (
 	"connectrpc.com/connect"
 	"google.golang.org/protobuf/types/known/structpb"
 
+	"github.com/dustin/go-humanize/english"
+
 	"github.com/hoistflags/hoist/cmd/hoist/internal/command"
 	"github.com/hoistflags/hoist/cmd/hoist/internal/failure"
 	"github.com/hoistflags/hoist/cmd/hoist/internal/output"
 	"github.com/hoistflags/hoist/cmd/hoist/internal/remote"
-	"github.com/hoistflags/hoist/evaluator/message"
 	hoistv1 "github.com/hoistflags/hoist/transport/api/hoist/v1"
 	"github.com/hoistflags/hoist/transport/client"
 )
@@ -74,7 +75,7 @@ func evaluateAt(
 		return failure.New(
 			"an earlier time, or one KEY",
 			"the output is incomplete: there is no forecast for %s",
-			message.Counted(len(response.GetUnknown()), "flag"),
+			english.Plural(len(response.GetUnknown()), "flag", ""),
 		)
 	}
 	return err
@@ -89,7 +90,7 @@ func reportUnknown(a *command.App, unknown []*hoistv1.UnknownFlag) error {
 		return nil
 	}
 	return failure.New("a later time", "the output is incomplete: the history of %s cannot be reconstructed",
-		message.Counted(len(unknown), "flag"))
+		english.Plural(len(unknown), "flag", ""))
 }
 
 // listResultChanges implements "hoist eval --since". It prints one row per change, oldest first.
@@ -178,7 +179,7 @@ func summarizeResultChanges(a *command.App, response *hoistv1.ResultChangesRespo
 			a.Notef("%s changed %d times; only the newest %d are shown (--limit)", f.GetKey(), f.GetTotal(), shown)
 		}
 	}
-	summary := fmt.Sprintf("%s changed for this context since %s", message.Counted(len(response.GetFlags()), "flag"),
+	summary := fmt.Sprintf("%s changed for this context since %s", english.Plural(len(response.GetFlags()), "flag", ""),
 		since.Describe(response.GetSelectedRevision()))
 	if len(reverted) > 0 {
 		summary += "; changed back: " + strings.Join(reverted, ", ")

@@ -10,12 +10,13 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/dustin/go-humanize/english"
+
 	"github.com/hoistflags/hoist/cmd/hoist/internal/command"
 	"github.com/hoistflags/hoist/cmd/hoist/internal/failure"
 	"github.com/hoistflags/hoist/cmd/hoist/internal/flagfiles"
 	"github.com/hoistflags/hoist/cmd/hoist/internal/output"
 	"github.com/hoistflags/hoist/cmd/hoist/internal/remote"
-	"github.com/hoistflags/hoist/evaluator/message"
 	"github.com/hoistflags/hoist/fsm"
 	"github.com/hoistflags/hoist/fsm/model"
 	"github.com/hoistflags/hoist/internal/admission/patternlimit"
@@ -92,7 +93,7 @@ func invalidFilesError(l *flagfiles.Loaded, path, commandName string, allowExter
 	if !allowExternal && slices.ContainsFunc(l.Findings, isMissingReference) {
 		try = "correct the keys; if they are defined elsewhere, run " + commandName + " with --allow-external"
 	}
-	return failure.New(try, "%s in %s", message.Counted(l.Findings.Errors(), "error"), path)
+	return failure.New(try, "%s in %s", english.Plural(l.Findings.Errors(), "error", ""), path)
 }
 
 // dryRunContent applies the content to an empty environment and returns the resulting state, or the state machine's error.

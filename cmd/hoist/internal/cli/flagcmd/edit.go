@@ -15,13 +15,14 @@ import (
 	"connectrpc.com/connect"
 	"github.com/spf13/cobra"
 
+	"github.com/dustin/go-humanize/english"
+
 	"github.com/hoistflags/hoist/cmd/hoist/internal/command"
 	"github.com/hoistflags/hoist/cmd/hoist/internal/failure"
 	"github.com/hoistflags/hoist/cmd/hoist/internal/flagfiles"
 	"github.com/hoistflags/hoist/cmd/hoist/internal/output"
 	"github.com/hoistflags/hoist/cmd/hoist/internal/remote"
 	"github.com/hoistflags/hoist/evaluator"
-	"github.com/hoistflags/hoist/evaluator/message"
 	"github.com/hoistflags/hoist/fsm"
 	"github.com/hoistflags/hoist/fsm/model"
 	"github.com/hoistflags/hoist/fsm/replay/enddate"
@@ -225,7 +226,7 @@ func (s *editSession) parse() (fsm.Content, error) {
 	findings = slices.DeleteFunc(findings, func(f manifest.Finding) bool { return f.Severity != manifest.SeverityError })
 	if len(findings) > 0 {
 		flagfiles.PrintFindings(s.app, findings)
-		return content, failure.New("", "the text has %s", message.Counted(len(findings), "error"))
+		return content, failure.New("", "the text has %s", english.Plural(len(findings), "error", ""))
 	}
 	switch count := len(content.Flags) + len(content.Segments) + len(content.Schedules) + len(content.Templates); {
 	case count == 1 && s.noun == "flag" && len(content.Flags) == 1 && content.Flags[0].Key == s.key:

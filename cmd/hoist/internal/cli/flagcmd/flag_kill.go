@@ -8,11 +8,12 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/dustin/go-humanize/english"
+
 	"github.com/hoistflags/hoist/cmd/hoist/internal/command"
 	"github.com/hoistflags/hoist/cmd/hoist/internal/failure"
 	"github.com/hoistflags/hoist/cmd/hoist/internal/output"
 	"github.com/hoistflags/hoist/cmd/hoist/internal/remote"
-	"github.com/hoistflags/hoist/evaluator/message"
 	"github.com/hoistflags/hoist/fsm"
 	"github.com/hoistflags/hoist/fsm/model"
 	hoistv1 "github.com/hoistflags/hoist/transport/api/hoist/v1"
@@ -139,7 +140,7 @@ func killSwitchCommand(a *command.App, c *cobra.Command, stateCommand fsm.Comman
 		if err != nil {
 			return err
 		}
-		description := fmt.Sprintf("%s in %s %s", message.Counted(len(response.GetKeys()), "flag"), n.Environment, pastTense)
+		description := fmt.Sprintf("%s in %s %s", english.Plural(len(response.GetKeys()), "flag", ""), n.Environment, pastTense)
 		if keys := response.GetKeys(); len(keys) > 0 && len(keys) <= output.MaxItems {
 			description += ": " + strings.Join(keys, ", ")
 		} else if len(keys) == 0 {
@@ -228,12 +229,12 @@ func withAllRollouts(a *command.App, c *cobra.Command, w *command.Writing, all *
 
 // describeKillAll returns the result of --all-rollouts, such as "1 rollout of dev ended, 2 schedules suspended".
 func describeKillAll(response *hoistv1.KillRolloutsResponse, environment string) string {
-	text := fmt.Sprintf("%s of %s ended", message.Counted(len(response.GetEnded()), "rollout"), environment)
+	text := fmt.Sprintf("%s of %s ended", english.Plural(len(response.GetEnded()), "rollout", ""), environment)
 	if count := len(response.GetSuspendedSchedules()); count > 0 {
-		text += ", " + message.Counted(count, "schedule") + " suspended"
+		text += ", " + english.Plural(count, "schedule", "") + " suspended"
 	}
 	if count := len(response.GetPausedSchedules()); count > 0 {
-		text += ", " + message.Counted(count, "schedule") + " paused to keep users off"
+		text += ", " + english.Plural(count, "schedule", "") + " paused to keep users off"
 	}
 	return text
 }

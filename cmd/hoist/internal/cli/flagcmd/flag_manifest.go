@@ -6,11 +6,12 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/dustin/go-humanize/english"
+
 	"github.com/hoistflags/hoist/cmd/hoist/internal/command"
 	"github.com/hoistflags/hoist/cmd/hoist/internal/failure"
 	"github.com/hoistflags/hoist/cmd/hoist/internal/flagfiles"
 	"github.com/hoistflags/hoist/evaluator"
-	"github.com/hoistflags/hoist/evaluator/message"
 	"github.com/hoistflags/hoist/fsm/model"
 	"github.com/hoistflags/hoist/internal/format/flagmanifest"
 )
@@ -67,7 +68,7 @@ func manifestFlags(cmd *cobra.Command, a *command.App, src *flagfiles.Source) ([
 		}
 		flagfiles.PrintFindings(a, l.Findings)
 		if n := l.Findings.Errors(); n > 0 {
-			return nil, failure.New("correct the lines named above", "%s in %s", message.Counted(n, "error"), src.Path)
+			return nil, failure.New("correct the lines named above", "%s in %s", english.Plural(n, "error", ""), src.Path)
 		}
 		return l.Content.Flags, nil
 	}

@@ -8,11 +8,12 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/dustin/go-humanize/english"
+
 	"github.com/hoistflags/hoist/cmd/hoist/internal/coderefs"
 	"github.com/hoistflags/hoist/cmd/hoist/internal/command"
 	"github.com/hoistflags/hoist/cmd/hoist/internal/failure"
 	"github.com/hoistflags/hoist/cmd/hoist/internal/remote"
-	"github.com/hoistflags/hoist/evaluator/message"
 	"github.com/hoistflags/hoist/fsm/definitions/cleanup"
 	hoistv1 "github.com/hoistflags/hoist/transport/api/hoist/v1"
 )
@@ -149,7 +150,7 @@ func describeUnsearched(paths []coderefs.Unsearched) (warnings []string) {
 		}
 	}
 	if more := len(paths) - len(warnings); more > 0 {
-		warnings = append(warnings, fmt.Sprintf("the search skipped %s for the same reasons", message.Counted(more, "more path")))
+		warnings = append(warnings, fmt.Sprintf("the search skipped %s for the same reasons", english.Plural(more, "more path", "")))
 	}
 	return warnings
 }
@@ -176,7 +177,7 @@ func showRefsReport(a *command.App, report refsReport, all bool) error {
 			return err
 		}
 	}
-	summary := fmt.Sprintf("searched %s for the flags of %s", message.Counted(report.Files, "file"), report.Environment)
+	summary := fmt.Sprintf("searched %s for the flags of %s", english.Plural(report.Files, "file", ""), report.Environment)
 	if hidden := total - len(report.Flags); hidden > 0 {
 		summary += fmt.Sprintf("; %d to keep, which --all lists", hidden)
 	}
@@ -199,7 +200,7 @@ func printAdvice(a *command.App, f coderefs.Advice, usageDays int32) error {
 		a.Print("  %s\n", reason)
 	}
 	if f.Evaluations > 0 {
-		a.Print("  %s in the last %s\n", message.Counted(f.Evaluations, "evaluation"), message.Counted(usageDays, "day"))
+		a.Print("  %s in the last %s\n", english.Plural(int(f.Evaluations), "evaluation", ""), english.Plural(int(usageDays), "day", ""))
 	}
 	possible := 0
 	for _, at := range f.References {
@@ -215,7 +216,7 @@ func printAdvice(a *command.App, f coderefs.Advice, usageDays int32) error {
 		}
 	}
 	if possible > maxPossibleUses {
-		a.Print("    %s, which -o json lists\n", message.Counted(possible-maxPossibleUses, "more possible use"))
+		a.Print("    %s, which -o json lists\n", english.Plural(possible-maxPossibleUses, "more possible use", ""))
 	}
 	return nil
 }

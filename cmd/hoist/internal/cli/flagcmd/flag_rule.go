@@ -12,13 +12,14 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/dustin/go-humanize/english"
+
 	"github.com/hoistflags/hoist/cmd/hoist/internal/command"
 	"github.com/hoistflags/hoist/cmd/hoist/internal/failure"
 	"github.com/hoistflags/hoist/cmd/hoist/internal/flagfiles"
 	"github.com/hoistflags/hoist/cmd/hoist/internal/input"
 	"github.com/hoistflags/hoist/cmd/hoist/internal/remote"
 	"github.com/hoistflags/hoist/evaluator"
-	"github.com/hoistflags/hoist/evaluator/message"
 	"github.com/hoistflags/hoist/fsm"
 	"github.com/hoistflags/hoist/fsm/definitions/merge"
 	"github.com/hoistflags/hoist/internal/format/spelling"
@@ -422,7 +423,7 @@ func findRule(flag *evaluator.Flag, name string) (int, error) {
 		ids = append(ids, rule.ID)
 	}
 	return 0, &failure.Error{Code: failure.ExitNotFound, Try: "hoist flag get " + flag.Key,
-		Message: fmt.Sprintf("rule %q not found: flag %s has %s%s", name, flag.Key, message.Counted(len(ids), "rule"),
+		Message: fmt.Sprintf("rule %q not found: flag %s has %s%s", name, flag.Key, english.Plural(len(ids), "rule", ""),
 			failure.DidYouMean(spelling.Nearest(name, ids)))}
 }
 

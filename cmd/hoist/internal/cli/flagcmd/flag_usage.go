@@ -11,12 +11,13 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/dustin/go-humanize/english"
+
 	"github.com/hoistflags/hoist/cmd/hoist/internal/command"
 	"github.com/hoistflags/hoist/cmd/hoist/internal/failure"
 	"github.com/hoistflags/hoist/cmd/hoist/internal/input"
 	"github.com/hoistflags/hoist/cmd/hoist/internal/output"
 	"github.com/hoistflags/hoist/cmd/hoist/internal/remote"
-	"github.com/hoistflags/hoist/evaluator/message"
 	hoistv1 "github.com/hoistflags/hoist/transport/api/hoist/v1"
 )
 
@@ -98,14 +99,14 @@ func showFlagUsage(a *command.App, response *hoistv1.GetUsageResponse) error {
 		return a.Show(output.View{Message: response})
 	}
 	flag := response.GetFlag()
-	a.Print("%s: %s since %s", flag.GetKey(), message.Counted(int(flag.GetEvaluations()), "evaluation"),
+	a.Print("%s: %s since %s", flag.GetKey(), english.Plural(int(flag.GetEvaluations()), "evaluation", ""),
 		output.Time(response.GetCoverage().GetSince()))
 	if flag.GetLastUsed() != nil {
 		a.Print(", last used %s", output.Time(flag.GetLastUsed()))
 	}
 	fmt.Fprintln(a.Stdout)
 	if len(flag.GetThrough()) > 0 {
-		a.Print("used as a prerequisite: %s of %s\n", message.Counted(int(flag.GetIndirectEvaluations()), "evaluation"),
+		a.Print("used as a prerequisite: %s of %s\n", english.Plural(int(flag.GetIndirectEvaluations()), "evaluation", ""),
 			strings.Join(flag.GetThrough(), ", "))
 	}
 	if len(response.GetIntervals()) > 0 {
@@ -205,7 +206,7 @@ func printUsageCaveats(a *command.App, coverage *hoistv1.UsageCoverage, readers 
 	for _, r := range readers {
 		if r.GetRequests() > 0 {
 			a.Notef("%s made %s, last at %s; they are not counted by flag",
-				applicationName(r), message.Counted(r.GetRequests(), "bulk request"), output.Time(r.GetLastUsed()))
+				applicationName(r), english.Plural(int(r.GetRequests()), "bulk request", ""), output.Time(r.GetLastUsed()))
 		}
 		if r.GetSubscribed() {
 			a.Notef("%s received flags, last at %s, and may use them without reporting it",

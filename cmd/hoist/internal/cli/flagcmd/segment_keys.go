@@ -12,13 +12,14 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/dustin/go-humanize/english"
+
 	"github.com/hoistflags/hoist/cmd/hoist/internal/command"
 	"github.com/hoistflags/hoist/cmd/hoist/internal/failure"
 	"github.com/hoistflags/hoist/cmd/hoist/internal/input"
 	"github.com/hoistflags/hoist/cmd/hoist/internal/keyfile"
 	"github.com/hoistflags/hoist/cmd/hoist/internal/output"
 	"github.com/hoistflags/hoist/cmd/hoist/internal/remote"
-	"github.com/hoistflags/hoist/evaluator/message"
 	hoistv1 "github.com/hoistflags/hoist/transport/api/hoist/v1"
 )
 
@@ -119,7 +120,7 @@ func (k *keyFileOptions) read(cmd *cobra.Command, a *command.App, literal []stri
 		a.Notef("%s: %s", name, note)
 	}
 	a.Notef("%s: read %s, from %.80q to %.80q",
-		name, message.Counted(len(result.Keys), "key"), result.Keys[0], result.Keys[len(result.Keys)-1])
+		name, english.Plural(len(result.Keys), "key", ""), result.Keys[0], result.Keys[len(result.Keys)-1])
 	return append(literal, result.Keys...), nil
 }
 

@@ -11,12 +11,13 @@ import (
 	"strings"
 	"time"
 
+	"github.com/dustin/go-humanize/english"
+
 	"github.com/hoistflags/hoist/cmd/hoist/internal/command"
 	"github.com/hoistflags/hoist/cmd/hoist/internal/failure"
 	"github.com/hoistflags/hoist/cmd/hoist/internal/output"
 	"github.com/hoistflags/hoist/cmd/hoist/internal/providers"
 	"github.com/hoistflags/hoist/cmd/hoist/internal/remote"
-	"github.com/hoistflags/hoist/evaluator/message"
 	"github.com/hoistflags/hoist/fsm"
 	"github.com/hoistflags/hoist/fsm/model"
 	"github.com/hoistflags/hoist/rollout"
@@ -216,16 +217,16 @@ func rawResponseText(raw *model.RawResponse) string {
 // finish prints the totals. It returns an error if there were mismatches, or if the log lacks the start record with the plan.
 func (v *logVerifier) finish(id string) error {
 	fmt.Fprintf(v.out, "\n%s recomputed, %d of them from raw provider responses; %s recomputed\n",
-		message.Counted(v.verdicts, "verdict"), v.raw, message.Counted(v.transitions, "automatic transition"))
+		english.Plural(v.verdicts, "verdict", ""), v.raw, english.Plural(v.transitions, "automatic transition", ""))
 	if v.missing > 0 {
-		fmt.Fprintf(v.out, "this server does not retain %s; try another server with --addr\n", message.Counted(v.missing, "record"))
+		fmt.Fprintf(v.out, "this server does not retain %s; try another server with --addr\n", english.Plural(v.missing, "record", ""))
 	}
 	if v.verifier == nil {
 		return failure.New("another server with --addr",
 			"the log of this server does not reach back to the start of %s, so its plan is unavailable", id)
 	}
 	if v.mismatches > 0 {
-		return failure.New("hoist audit verify", "the decisions that were made do not match %s", message.Counted(v.mismatches, "record"))
+		return failure.New("hoist audit verify", "the decisions that were made do not match %s", english.Plural(v.mismatches, "record", ""))
 	}
 	return nil
 }

@@ -8,11 +8,12 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/dustin/go-humanize/english"
+
 	"github.com/hoistflags/hoist/cmd/hoist/internal/command"
 	"github.com/hoistflags/hoist/cmd/hoist/internal/failure"
 	"github.com/hoistflags/hoist/cmd/hoist/internal/output"
 	"github.com/hoistflags/hoist/cmd/hoist/internal/remote"
-	"github.com/hoistflags/hoist/evaluator/message"
 	"github.com/hoistflags/hoist/fsm/model"
 	"github.com/hoistflags/hoist/rollout"
 	hoistv1 "github.com/hoistflags/hoist/transport/api/hoist/v1"
@@ -102,13 +103,17 @@ func replayRollout(ctx context.Context, a *command.App, n *remote.Node, id strin
 		mismatches++
 		chain = "the hash chain is broken: a record was altered"
 	}
-	a.Print("\n%s and %s recomputed; %s\n", message.Counted(verdicts, "verdict"), message.Counted(transitions, "automatic transition"),
-		chain)
+	a.Print(
+		"\n%s and %s recomputed; %s\n",
+		english.Plural(verdicts, "verdict", ""),
+		english.Plural(transitions, "automatic transition", ""),
+		chain,
+	)
 	if mismatches > 0 {
 		return failure.New(
 			"hoist rollout explain "+id+a.ScopedOptions(),
 			"the decisions that were made do not match %s",
-			message.Counted(mismatches, "record"),
+			english.Plural(mismatches, "record", ""),
 		)
 	}
 	return nil

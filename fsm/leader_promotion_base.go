@@ -56,8 +56,9 @@ func (ph promotionHistory) isUneditedCopy(h itemHistory) bool {
 	return p != nil && p.merged[h.node].Outcome == ""
 }
 
-// withRecords returns the history of an item in the target with the records of promotions instead of those of flag files.
-func (ph promotionHistory) withRecords(h itemHistory) itemHistory {
+// withRecords returns the history of an item in the target with the records of promotions instead of those of flag files, and
+// the kind of its present base.
+func (ph promotionHistory) withRecords(h itemHistory) (_ itemHistory, kind baseKind) {
 	needsEarlierRecords := slices.ContainsFunc(h.versions, (*itemVersion).isUndo)
 	versions := make([]*itemVersion, len(h.versions))
 	for i, stored := range h.versions {
@@ -72,19 +73,19 @@ func (ph promotionHistory) withRecords(h itemHistory) itemHistory {
 			v.writer = writerOther
 		}
 		if i == len(h.versions)-1 {
-			v.fileRecord = ph.recordBefore(h, latestRevision)
+			v.fileRecord, kind = ph.recordBefore(h, latestRevision)
 		} else if needsEarlierRecords {
-			v.fileRecord = ph.recordBefore(h, h.versions[i+1].Revision)
+			v.fileRecord, _ = ph.recordBefore(h, h.versions[i+1].Revision)
 		}
 		versions[i] = &v
 	}
 	h.versions = versions
-	return h
+	return h, kind
 }
 
-// recordBefore returns what the source had at the item's last promotion before a revision. The record has no definition if there was no
-// such promotion, or if the histories no longer have that version.
-func (ph promotionHistory) recordBefore(h itemHistory, revision uint64) fileRecord {
+// recordBefore returns what the source had at the item's last promotion before a revision. If there was no such promotion, or if the
+// histories no longer have that version, it returns the result of inferBase.
+func (ph promotionHistory) recordBefore(h itemHistory, revision uint64) (fileRecord, baseKind) {
 	f, isDisabledSince := &fileDefinition{}, false
 	for _, p := range ph.past {
 		if p.Executed >= revision {
@@ -105,13 +106,17 @@ func (ph promotionHistory) recordBefore(h itemHistory, revision uint64) fileReco
 		f.revision, f.canonical = p.Executed, ph.inTarget(h, promoted)
 		break
 	}
+	kind := basePromoted
+	if f.canonical == nil {
+		*f, kind = ph.inferBase(h, f.revision, revision)
+	}
 	if isDisabledSince && f.canonical != nil && h.kind == model.ObjectFlag {
 		disabled := mustDecodeFlag(f.canonical)
 		disabled.Enabled = false
 		f.canonical = disabled.Canonical()
 	}
 	f.isRemoved = f.canonical == nil
-	return fileRecord{ordinary: f, keepDrift: f}
+	return fileRecord{ordinary: f, keepDrift: f}, kind
 }
 
 // includes reports whether a promotion that did not write an item has found that the target had all changes of the source.

@@ -46,6 +46,8 @@ func (p *promotionPlan) mergeFindings(results []stepMerge) (findings []verdict.F
 				p.source.key,
 				p.target.key,
 			)
+		case result.hasNoBase:
+			f.Message += fmt.Sprintf("; make these values equal in %s and %s, and promote again", p.source.key, p.target.key)
 		case f.Code != findingKept && s.change != ChangeRemoved:
 			f.Message += fmt.Sprintf("; make the change in %s, and promote again", p.target.key)
 		}

@@ -22,6 +22,7 @@ type stepMerge struct {
 	definition []byte // nil if the item is omitted
 	code       string // of its finding
 	reason     func() string
+	hasNoBase  bool // it is unknown which environment has changed a conflicting value
 }
 
 func (sm stepMerge) node() string { return nodeName(sm.step.kind, sm.step.key) }
@@ -52,18 +53,18 @@ func (pm promotionMerger) mergeStep(s promotionStep) stepMerge {
 	if s.kind == model.ObjectFlag && s.source != nil && h.current != nil && !sameKindAndValueType(s.source.Record, h.current) {
 		return stepMerge{} // the validation rejects it
 	}
-	h = pm.history.withRecords(h)
+	h, kind := pm.history.withRecords(h)
 	r := fileRecordOf(h.versions)
-	hasBase := r.ordinary.definition() != nil
+	hasBase := kind != baseUnknown
 	switch {
-	case s.change == ChangeRemoved && hasBase:
+	case s.change == ChangeRemoved && kind == basePromoted:
 		return stepMerge{}
 	case s.change == ChangeRemoved:
 		return stepMerge{step: s, outcome: verdict.Kept, code: findingKept, reason: func() string { return pm.describeOwnItem(s) }}
 	case s.kind == model.ObjectSegment && !hasBase && h.current != nil:
 		return stepMerge{step: s, outcome: verdict.Withheld, code: findingKept, reason: func() string { return pm.describeOwnSegment(s) }}
 	}
-	return pm.mergeEdit(s, h, r)
+	return pm.mergeEdit(s, h, r, kind)
 }
 
 // replaces reports whether the author has asked for a copy of a segment.
@@ -75,7 +76,7 @@ func (pm promotionMerger) replaces(s promotionStep) bool {
 }
 
 // mergeEdit merges an item that the source has.
-func (pm promotionMerger) mergeEdit(s promotionStep, h itemHistory, r fileRecord) stepMerge {
+func (pm promotionMerger) mergeEdit(s promotionStep, h itemHistory, r fileRecord, kind baseKind) stepMerge {
 	options := drift.Options{Applier: drift.Applier{KeepsDrift: true}, Now: pm.state.now}
 	files := newFilesMerger(&pm.target.definitions, options, nil)
 	source := pm.history.inTarget(h, s.source.fullVersion().Record)
@@ -84,6 +85,17 @@ func (pm promotionMerger) mergeEdit(s promotionStep, h itemHistory, r fileRecord
 		return stepMerge{}
 	}
 	it, merged := files.items[0], stepMerge{step: s, outcome: verdict.Combined, code: findingKept}
+	edit := filesEdit{base: r.ordinary.definition(), seen: r.ordinary.revision, files: source, result: result}
+	if len(it.Conflicts) > 0 && kind == baseUnknown { // so that one finding has all conflicts
+		edit.result = h.keepAllWrites(edit.base, source)
+	}
+	if conflicts := h.conflictsOfInferredBase(edit, kind, pm.state.now); len(conflicts) > 0 {
+		it.Conflicts = conflicts
+		result, _ = h.withDisable(edit)
+	}
+	if len(it.Conflicts) > 0 && kind == baseUnknown { // the source may always have been disabled
+		result, merged.hasNoBase = h.current, true
+	}
 	if result != nil && !h.matches(result, h.current) {
 		merged.definition = h.withRanges(h.normalize(result, h.current))
 	}

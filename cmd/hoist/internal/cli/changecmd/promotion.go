@@ -64,7 +64,7 @@ listed. If you have named that item, the promotion is invalid. --force makes an 
 Without further options, the promotion is a draft. --validate also validates it and shows the diff. If the target requires no approval,
 --execute also executes it, and --start-at schedules it. Otherwise the last approval schedules it for --start-at.
 
-A segment that was never promoted stays as it is in the target, unless --replace-segment names it.`,
+A segment with no version in common stays as it is in the target, unless --replace-segment names it.`,
 		Example: "  hoist promotion create --from staging --to production --flag checkout --config query.timeout --validate\n" +
 			"  hoist promotion create --from dev --to staging --flag checkout --execute\n" +
 			"  hoist promotion create --from staging --to production --pattern \"query.*\" --notes \"verified in staging\"",

@@ -153,3 +153,42 @@ func TestPrune_KeepsFlagUntilItIsUnused(t *testing.T) {
 		require.Equal(t, "used", deleted[0].GetKey())
 	})
 }
+
+func TestPrune_KeepsFlagThatMayBeInUse(t *testing.T) {
+	n := apitest.NewNode(t)
+	web, _ := apitest.StartServer(t, n, apitest.WithAuth)
+	n.PutFlagJSON(t, flagServingOff("visible", `,"clientVisible":true`))
+	n.PutFlagJSON(t, flagServingOff("hidden", ""))
+	apitest.Post(t, web.URL+"/ofrep/v1/evaluate/flags", `{"context":{}}`,
+		apitest.BearerHeader(n.CreateToken(t, "reader", apitest.ClientGrant()))...)
+	done := apitest.Post(t, web.URL+hoistv1connect.ManifestServiceApplyProcedure, `{"environment":"dev","prune":true,"force":true}`,
+		apitest.BearerHeader(n.CreateToken(t, "admin", model.Grant{Role: model.RoleAdmin}))...)
+	require.Regexp(t, "read all flags at once.*hoist flag delete visible -e dev --yes", done.Body)
+	require.Equal(
+		t,
+		[]any{map[string]any{"action": "delete", "object": "flag", "key": "hidden"}},
+		apitest.JSONField(t, done.Body, "changes"),
+	)
+}
+
+func TestPrune_KeepsFlagWhileItsUsageIsUnknown(t *testing.T) {
+	withFleetServingCheckout(t, func(t *testing.T, f *fleet) {
+		f.startServerWithConfig("a", nil)
+		f.startServerWithConfig("b", nil)
+		apply := func(flags ...[]byte) *hoistv1.ApplyResponse {
+			done, err := hoistv1connect.NewManifestServiceClient(f.network.httpClient, "http://a").Apply(t.Context(),
+				&hoistv1.ApplyRequest{Prune: true, Manifest: &hoistv1.Manifest{Flags: flags}})
+			require.NoError(t, err)
+			return done
+		}
+		apply([]byte(flagServingOff("old", "")))
+		f.setDown("b", true)
+		done := apply()
+		require.Empty(t, done.GetChanges())
+		require.Regexp(t, "usage is unknown for old: server b.*hoist flag delete old -e dev --yes", done.GetWarnings())
+
+		f.setDown("b", false)
+		time.Sleep(time.Minute)
+		require.Len(t, apply().GetChanges(), 1)
+	})
+}

@@ -20,6 +20,8 @@ const (
 	WarningReverted    = "reverted"
 	WarningConflict    = "conflict" // the item is withheld, because it would undo a write that its author has not seen
 	WarningStale       = "stale"    // the item is withheld, because it would only put back what another author has applied
+	WarningKilled      = "killed"   // not drift: a prune keeps the item, because it is a killed flag or such a flag needs it
+	WarningInUse       = "in-use"   // not drift: the same for a flag that applications may still evaluate
 	WarningEnded       = "ended"    // not drift: the files list a key whose end date has passed
 	WarningDated       = "dated"    // not drift: the files newly list a key whose stored end date remains
 )

@@ -4,7 +4,6 @@ import (
 	"context"
 	"fmt"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/dustin/go-humanize/english"
@@ -12,7 +11,6 @@ import (
 	"github.com/hoistflags/hoist/fsm"
 	"github.com/hoistflags/hoist/fsm/definitions/cleanup"
 	"github.com/hoistflags/hoist/fsm/model"
-	"github.com/hoistflags/hoist/fsm/replay/itemnode"
 	hoistv1 "github.com/hoistflags/hoist/transport/api/hoist/v1"
 	"github.com/hoistflags/hoist/transport/internal/problem"
 	"github.com/hoistflags/hoist/transport/internal/usage"
@@ -62,7 +60,7 @@ func (checker *Checker) findUses(ctx context.Context, env *fsm.Environment, remo
 	return checkRemovals(env, removals, checker.Usage(ctx, env, usage.Query{Window: window, Flags: true, Keys: keysOf(removals)}))
 }
 
-// FlagsInUse returns by key a description of the use of those flags that applications are known to evaluate.
+// FlagsInUse is [Checker.InUse] for the deletion of several flags. It returns one reason by key, and none for a flag that can be deleted.
 func (checker *Checker) FlagsInUse(ctx context.Context, env *fsm.Environment, keys []string) map[string]string {
 	var removals []removal
 	for _, key := range keys {
@@ -73,13 +71,7 @@ func (checker *Checker) FlagsInUse(ctx context.Context, env *fsm.Environment, ke
 	if len(removals) == 0 {
 		return nil
 	}
-	uses := map[string]string{}
-	for _, warning := range checker.findUses(ctx, env, removals).warnings {
-		if warning.Code == problem.InUse {
-			uses[strings.TrimPrefix(warning.Object, itemnode.FlagPrefix)] = warning.Message
-		}
-	}
-	return uses
+	return checker.findUses(ctx, env, removals).useByFlag
 }
 
 // checkRemovals warns about the removed flags that applications use or may use, according to their cleanup verdicts for the window. env
@@ -91,6 +83,7 @@ func checkRemovals(env *fsm.Environment, removals []removal, counts *hoistv1.Lis
 		counted[f.GetKey()] = f
 	}
 	var possible, readers, unknown, gaps []string
+	out.useByFlag = map[string]string{}
 	for _, r := range removals {
 		use := advisor.Use(r.key)
 		warning := r.describeUse(counted[r.key])
@@ -100,32 +93,45 @@ func checkRemovals(env *fsm.Environment, removals []removal, counts *hoistv1.Lis
 		}
 		if warning != "" {
 			out.warnings = append(out.warnings, problem.New(problem.InUse, "%s", warning).About(model.ObjectFlag, r.key))
+			out.useByFlag[r.key] = warning
 			continue
 		}
 		if len(use.Gaps) > 0 {
 			unknown, gaps = append(unknown, r.key), append(gaps, use.Gaps...)
+			out.useByFlag[r.key] = describeUnknownUse([]string{r.key}, use.Gaps)
 		}
+		var names []string
 		for _, reader := range use.Readers {
 			if reader.ClientToken || !r.clientsOnly {
-				possible, readers = append(possible, r.key), append(readers, reader.Name())
+				names = append(names, reader.Name())
 			}
 		}
-	}
-	distinct := func(items []string) []string { return slices.Compact(slices.Sorted(slices.Values(items))) }
-	if len(unknown) > 0 {
-		out.caveats = problem.List{
-			problem.New(problem.UsageUnknown, "usage is unknown for %s: %s", summarize(unknown, ", "), summarize(distinct(gaps), "; ")),
+		if len(names) > 0 {
+			possible, readers = append(possible, r.key), append(readers, names...)
+			out.useByFlag[r.key] = describePossibleUse([]string{r.key}, names)
 		}
+	}
+	if len(unknown) > 0 {
+		out.caveats = problem.List{problem.New(problem.UsageUnknown, "%s", describeUnknownUse(unknown, gaps))}
 	} else if len(out.warnings) > 0 {
 		out.gaps = gapsOf(counts, "started") // a shorter history cannot change the verdict
 	}
 	if len(possible) > 0 {
-		out.warnings = append(out.warnings, problem.New(problem.PossiblyInUse,
-			"no evaluation of %s was reported in 24h, but %s read all flags at once and may not report which they use",
-			summarize(slices.Compact(possible), ", "), summarize(distinct(readers), ", ")))
+		out.warnings = append(out.warnings, problem.New(problem.PossiblyInUse, "%s", describePossibleUse(possible, readers)))
 	}
 	return out
 }
+
+func describeUnknownUse(keys, gaps []string) string {
+	return fmt.Sprintf("usage is unknown for %s: %s", summarize(keys, ", "), summarize(sortedSet(gaps), "; "))
+}
+
+func describePossibleUse(keys, readers []string) string {
+	return fmt.Sprintf("no evaluation of %s was reported in 24h, but %s read all flags at once and may not report which they use",
+		summarize(keys, ", "), summarize(sortedSet(readers), ", "))
+}
+
+func sortedSet(items []string) []string { return slices.Compact(slices.Sorted(slices.Values(items))) }
 
 // describeUse returns "" if no application that loses the flag has used it.
 func (r removal) describeUse(u *hoistv1.FlagUsage) string {

@@ -63,6 +63,8 @@ type findings struct {
 	warnings problem.List
 	gaps     []string     // why warnings may be missing or wrong
 	caveats  problem.List // warnings that are exempt from maxPerCheck
+
+	useByFlag map[string]string // by key: why applications may still evaluate a removed flag
 }
 
 func (checker *Checker) checkClients(ctx context.Context, state *fsm.State, w Write, c *changes, committed bool) problem.List {

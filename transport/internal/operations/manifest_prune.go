@@ -8,6 +8,7 @@ import (
 
 	"github.com/hoistflags/hoist/fsm"
 	"github.com/hoistflags/hoist/fsm/model"
+	"github.com/hoistflags/hoist/fsm/replay/drift"
 	hoistv1 "github.com/hoistflags/hoist/transport/api/hoist/v1"
 )
 
@@ -23,19 +24,20 @@ func skipKilledFlags(env *fsm.Environment, commands []fsm.Command) ([]fsm.Comman
 				key, env.Key())
 		}
 	}
-	return skipDeletions(env, commands, "killed", "killed flag", warnings)
+	return skipDeletions(env, commands, drift.WarningKilled, "killed flag", warnings)
 }
 
-// keepFlagsInUse removes from a plan the deletions of the flags that applications evaluate. Their records stay, so a later prune deletes
-// them.
+// keepFlagsInUse removes from a plan the deletions of the flags whose direct deletion would need a confirmation, because applications
+// may still evaluate them. Their records stay, so a later prune deletes them.
 func (m Manifests) keepFlagsInUse(ctx context.Context, p *filesPlan) {
 	ctx, cancel := context.WithTimeout(ctx, usageTimeout)
 	defer cancel()
 	warnings := m.checker.Impact.FlagsInUse(ctx, p.env, deletedFlags(p.commands))
 	for key, use := range warnings {
-		warnings[key] = use + "; it is kept, and a later apply prunes it once it is unused"
+		warnings[key] = fmt.Sprintf("%s; the flag is kept, and a later apply prunes it once it is known to be unused; "+
+			"to delete it now, run: hoist flag delete %s -e %s --yes", use, key, p.env.Key())
 	}
-	commands, kept := skipDeletions(p.env, p.commands, "in-use", "flag", warnings)
+	commands, kept := skipDeletions(p.env, p.commands, drift.WarningInUse, "flag", warnings)
 	p.commands, p.unpruned = commands, append(p.unpruned, kept...)
 }
 

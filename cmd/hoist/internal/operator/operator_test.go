@@ -145,6 +145,28 @@ func TestOperator_WithRealAPIServer_Long(t *testing.T) {
 		k.Kubectl(t, "", "delete", "flagset", "usage", "--timeout=40s")
 	})
 
+	t.Run("a flag that may be in use is not pruned", func(t *testing.T) {
+		k.startOperatorWithInterval(t, "1h")
+		k.applyFlagSet(t, "bulk", "environment: dev, prune: true, flags: ["+configYAML("fetched", "x")+", "+configYAML("idle", "x")+"]")
+		k.waitForReason(t, "bulk", "Applied")
+		r, err := http.NewRequestWithContext(t.Context(), http.MethodPost,
+			hoisttest.Getenv(t, "HOIST_ADDR")+"/ofrep/v1/evaluate/flags", strings.NewReader(`{"context":{"targetingKey":"ann"}}`))
+		require.NoError(t, err)
+		r.Header.Set("Content-Type", "application/json")
+		r.Header.Set(
+			"Authorization",
+			"Bearer "+strings.TrimSpace(hoisttest.MustRun(t, "token", "create", "--kind", "server", "-e", "dev", "--scope", "key:fetched")),
+		)
+		response, err := http.DefaultClient.Do(r)
+		require.NoError(t, err)
+		require.NoError(t, response.Body.Close())
+		k.applyFlagSet(t, "bulk", "environment: dev, prune: true, flags: []")
+		require.Contains(t, k.waitForReason(t, "bulk", "Applied"), "are not pruned: fetched")
+		require.NotContains(t, exportEnvironment(t, "dev"), "idle")
+		hoisttest.MustRun(t, "flag", "delete", "fetched", "--yes")
+		k.Kubectl(t, "", "delete", "flagset", "bulk", "--timeout=40s")
+	})
+
 	t.Run("it signs in with its service account", k.testWorkloadIdentity)
 
 	t.Run("an error or suspend changes nothing, and without prune nothing is deleted", func(t *testing.T) {

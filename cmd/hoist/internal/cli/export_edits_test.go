@@ -160,3 +160,59 @@ func TestApply_KeepsKeyExpiredIfOnlyItsDateIsRemoved(t *testing.T) {
 	require.NotContains(t, apply(""), "acme")
 	require.Contains(t, apply("acme: none"), "acme")
 }
+
+// applySplitFile is applyLimitFile with another flag, "beta", which has a split of 50 %.
+func applySplitFile(t *testing.T) flagFile {
+	f := applyLimitFile(t)
+	f.replace("flags:\n", "flags:\n"+`  - {key: beta, type: boolean, enabled: true, default: {split: {"on": 50%, "off": 50%}}}`+"\n")
+	mustRun(t, "apply", f.path, "--keep-drift")
+	return f
+}
+
+func TestExport_ExistingKeepsConflictingSplit(t *testing.T) {
+	t.Parallel()
+	f := applySplitFile(t)
+	mustRunLine(t, "flag set beta --split on=5%")
+	mustRunLine(t, "flag set limit --value 30")
+	f.replace(`"on": 50%, "off": 50%`, `"on": 60%, "off": 40%`)
+	mustRun(t, "export", "-f", f.folder(), "--existing")
+	require.Regexp(t, `(?s)\{split: \{"on": 60%, "off": 40%\}\}.*value: 30`, f.text())
+	mustFail(t, failure.ExitConflict, "flag beta was changed by", "apply", f.path, "--keep-drift")
+}
+
+func TestExport_ExistingKeepsSplitWithoutDrift(t *testing.T) {
+	t.Parallel()
+	f := applySplitFile(t)
+	const salted = `weights: {"on": 10%, "off": 90%}, salt: earlier`
+	f.replace(`"on": 50%, "off": 50%`, salted)
+	mustRun(t, "apply", f.path, "--keep-drift")
+	f.replace(salted, `"on": 60%, "off": 40%`) // it inherits the salt and the ranges
+	mustRun(t, "apply", f.path, "--keep-drift")
+	mustRun(t, "diff", f.path, "--force")
+	mustRunLine(t, "flag set limit --value 30")
+	mustRun(t, "export", "-f", f.folder(), "--existing")
+	require.Regexp(t, `(?s)\{split: \{"on": 60%, "off": 40%\}\}.*value: 30`, f.text())
+	mustRun(t, "diff", f.path, "--keep-drift")
+}
+
+func TestExport_LeavesOutFlagsThatAwaitPrune(t *testing.T) {
+	t.Parallel()
+	f := applyLimitFile(t)
+	const removed = "  - {key: old, type: boolean, default: \"on\"}\n  - {key: idle, type: boolean, default: \"on\"}\n"
+	f.replace("flags:\n", "flags:\n"+removed)
+	mustRun(t, "apply", f.path, "--keep-drift")
+	mustRunLine(t, "flag kill old --reason incident")
+	mustRunLine(t, "flag create manual")
+	f.replace(removed, "")
+	export := func() {
+		t.Helper()
+		require.Contains(t, mustRunLine(t, "export -f "+f.folder()), "left out flag old")
+		require.NotRegexp(t, "key: (old|idle)", f.text())
+		require.Contains(t, f.text(), "key: manual")
+	}
+	export()
+	mustRun(t, "apply", f.path, "--keep-drift", "--prune")
+	export()
+	mustRun(t, "export", "-f", f.folder(), "--force")
+	require.Contains(t, f.text(), "key: old")
+}

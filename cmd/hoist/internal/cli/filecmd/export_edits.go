@@ -11,6 +11,7 @@ import (
 	"github.com/hoistflags/hoist/cmd/hoist/internal/command"
 	"github.com/hoistflags/hoist/cmd/hoist/internal/failure"
 	"github.com/hoistflags/hoist/cmd/hoist/internal/flagfiles"
+	"github.com/hoistflags/hoist/cmd/hoist/internal/flagfiles/rewrite"
 	"github.com/hoistflags/hoist/evaluator"
 	"github.com/hoistflags/hoist/fsm"
 	"github.com/hoistflags/hoist/fsm/model"
@@ -64,6 +65,32 @@ func (e nativeExport) checkApplied(ctx context.Context, l *flagfiles.Loaded) (wi
 	return withheld, nil
 }
 
+// pendingPrunes returns the nodes of the flags, segments and templates that were removed from the files, and that a prune has yet to
+// delete.
+func (e nativeExport) pendingPrunes(ctx context.Context, l *flagfiles.Loaded) (nodes []string, err error) {
+	if e.isForced || e.isExistingOnly {
+		return nil, nil
+	}
+	diff, err := flagfiles.Diff(ctx, e.node,
+		&hoistv1.DiffRequest{Environment: e.node.Environment, Manifest: l.Manifest(), KeepDrift: true, Prune: true})
+	if connect.CodeOf(err) == connect.CodeInvalidArgument { // these files cannot prune, for example because they have only templates
+		return nil, nil
+	} else if err != nil {
+		return nil, err
+	}
+	for _, c := range diff.GetChanges() {
+		if c.GetAction() == "delete" && c.GetObject() != "schedule" { // a schedule follows its flag
+			nodes = append(nodes, c.GetObject()+"/"+c.GetKey())
+		}
+	}
+	for _, w := range diff.GetWarnings() {
+		if w.GetKind() == drift.WarningKilled || w.GetKind() == drift.WarningInUse {
+			nodes = append(nodes, w.GetItem())
+		}
+	}
+	return nodes, nil
+}
+
 // note prints what the export has done with each edit, such as "replaced".
 func (w withheldEdits) note(a *command.App, action string) {
 	for _, node := range slices.Sorted(maps.Keys(w)) {
@@ -73,10 +100,16 @@ func (w withheldEdits) note(a *command.App, action string) {
 	}
 }
 
-// limitToExisting returns the exported items that the files have, without the keys that the files lack. Withheld items stay as they are in
-// the files. others has the flags and segments that the files lack.
+// limitToExisting returns the exported items that the files have, without the keys that the files lack. Withheld items, and flags
+// without drift, stay as they are in the files. others has the flags and segments that the files lack.
 func limitToExisting(exported, files fsm.Content, withheld withheldEdits) (own, others fsm.Content) {
 	own.Flags, others.Flags = pickExisting(exported.Flags, files.Flags, withheld, func(f *evaluator.Flag) string { return "flag/" + f.Key })
+	written := flagfiles.Definitions(files)
+	for i, stored := range own.Flags {
+		if f, ok := written["flag "+stored.Key].(*evaluator.Flag); ok && !rewrite.HasDrift(f, stored) {
+			own.Flags[i] = f
+		}
+	}
 	own.Segments, others.Segments = pickExisting(exported.Segments, files.Segments, withheld,
 		func(s *evaluator.Segment) string { return "segment/" + s.Key })
 	own.Schedules, _ = pickExisting(exported.Schedules, files.Schedules, withheld,

@@ -175,9 +175,23 @@ func (it item) inOrderOf(other item) item {
 }
 
 // matches reports whether applying the item would leave the stored item unchanged, and would reproduce it in an empty
-// environment. stored may be the zero item.
+// environment. stored may be the zero item, or the item as it is written, whose splits need not be complete.
 func (it item) matches(stored item) bool {
-	return it.name == stored.name && bytes.Equal(it.inheritFrom(stored).record(), stored.record()) && it.assignsLike(stored)
+	if it.name != stored.name {
+		return false
+	}
+	return bytes.Equal(it.record(), stored.record()) || !it.differsFrom(stored) && it.assignsLike(stored)
+}
+
+// differsFrom reports whether the stored item has a value that the item neither specifies nor inherits.
+func (it item) differsFrom(stored item) bool {
+	return !bytes.Equal(it.inheritFrom(stored).record(), stored.record())
+}
+
+// HasDrift reports whether a stored flag differs from the written one in more than what that inherits, such as the salt of a split.
+func HasDrift(written, stored *evaluator.Flag) bool {
+	items := itemsOf(fsm.Content{Flags: []*evaluator.Flag{written, stored}})
+	return items[0].differsFrom(items[1])
 }
 
 // record returns the canonical JSON of the item, with variants and weights sorted, because their order is irrelevant.

@@ -114,7 +114,7 @@ locals {
 	w.runCLI("flag", "undo", "trial")
 	w.apply()
 	require.NotRegexp(t, "acme|hooli", w.runCLI("export"))
-	require.Equal(t, 2, strings.Count(w.runCLI("export"), "globex"), "the removal of an undated key is drift")
+	require.Equal(t, 1, strings.Count(w.runCLI("export"), "globex"), "the removal of an undated key is drift only in the segment")
 	require.Empty(t, w.plan().changes)
 
 	w.replaceInConfig("null", `{ hooli = "none" }`)

@@ -38,6 +38,12 @@ var revertibleFields = []string{"prerequisites", "rules", "variants"}
 // ruleSwitch precedes the ID of a rule in the part that holds whether the rule is disabled.
 const ruleSwitch = "disabled of rule:"
 
+// ruleClauses precedes the ID of a rule in the part that holds whether the rule exists, and which users it selects.
+const ruleClauses = "clauses of rule:"
+
+// cutRule recognizes the same writes as for an emergency change, which include the removal of a rule or a target that precedes others.
+var cutRule = flagrule.ExposureRule{Version: fsm.StateVersion, AllowsNarrowing: true}
+
 // sourceOfResult names the write because of which a stored part differs from the declared one. It returns "" for drift.
 func sourceOfResult(declared, stored *evaluator.Flag, part, verb string) string {
 	switch {
@@ -50,7 +56,12 @@ func sourceOfResult(declared, stored *evaluator.Flag, part, verb string) string 
 	case part == model.TargetEnabled && !stored.Enabled, strings.HasPrefix(part, ruleSwitch) && partText(stored, part) == "true":
 		return "A disable"
 	}
-	if before := declared.WithRanges(stored); flagrule.OnlyMovesUsersOff(fsm.StateVersion, before, withPart(before, stored, part), nil) {
+	before := declared.WithRanges(stored)
+	after := withPart(before, stored, part)
+	if strings.HasPrefix(part, ruleClauses) { // the stored rules decide what the users of a removed rule get
+		before, after = withPart(stored, before, part), stored
+	}
+	if cutRule.OnlyMovesUsersOff(before, after, nil) {
 		return "A cut"
 	}
 	return ""
@@ -75,9 +86,19 @@ func servingParts(f *evaluator.Flag) []string {
 	return parts
 }
 
+// clauseParts returns the parts that hold the clauses of the rules of two flags.
+func clauseParts(a, b *evaluator.Flag) (parts []string) {
+	for _, rule := range slices.Concat(a.Rules, b.Rules) {
+		if part := ruleClauses + rule.ID; !slices.Contains(parts, part) {
+			parts = append(parts, part)
+		}
+	}
+	return parts
+}
+
 func attributeOfPart(part string, flag document) string {
 	switch {
-	case strings.HasPrefix(part, model.TargetRule), strings.HasPrefix(part, ruleSwitch):
+	case strings.HasPrefix(part, model.TargetRule), strings.HasPrefix(part, ruleSwitch), strings.HasPrefix(part, ruleClauses):
 		return "rules"
 	case part == model.TargetDefault && flag["value"] != nil:
 		return "value"
@@ -91,6 +112,13 @@ func partText(f *evaluator.Flag, part string) string {
 	switch at := ruleOfSwitch(f, part); {
 	case at >= 0:
 		return strconv.FormatBool(f.Rules[at].Disabled)
+	case strings.HasPrefix(part, ruleSwitch):
+		return ""
+	case strings.HasPrefix(part, ruleClauses):
+		if at = ruleOfClauses(f, part); at < 0 {
+			return "none"
+		}
+		return string(model.MustEncode(f.Rules[at].If))
 	case slices.Contains(revertibleFields, part):
 		return cmp.Or(string(flagDocument(f)[part]), "[]")
 	case part == model.TargetEnabled:
@@ -110,6 +138,31 @@ func ruleOfSwitch(f *evaluator.Flag, part string) int {
 	return slices.IndexFunc(f.Rules, func(r evaluator.Rule) bool { return ruleSwitch+r.ID == part })
 }
 
+// ruleOfClauses returns the index of the rule whose clauses are the part, or -1.
+func ruleOfClauses(f *evaluator.Flag, part string) int {
+	return slices.IndexFunc(f.Rules, func(r evaluator.Rule) bool { return ruleClauses+r.ID == part })
+}
+
+// withClauses is withPart for the clauses of a rule. It removes or inserts the rule if only one flag has it, and end dates follow their
+// targets.
+func withClauses(f, from *evaluator.Flag, part string) *evaluator.Flag {
+	out := *f
+	out.Rules = slices.Clone(f.Rules)
+	switch at, source := ruleOfClauses(f, part), ruleOfClauses(from, part); {
+	case source < 0:
+		out.Rules = slices.DeleteFunc(out.Rules, func(r evaluator.Rule) bool { return ruleClauses+r.ID == part })
+	case at >= 0:
+		out.Rules[at].If = from.Rules[source].If
+	default: // insert it after the rules that precede it
+		for _, earlier := range from.Rules[:source] {
+			at = max(at, ruleOfClauses(f, ruleClauses+earlier.ID))
+		}
+		out.Rules = slices.Insert(out.Rules, at+1, from.Rules[source])
+	}
+	out.Until = enddate.Of(&out).Listed(enddate.Of(f).Unlisted(from.Until).With(f.Until))
+	return &out
+}
+
 // samePart reports whether writing f over old would leave a part unchanged.
 func samePart(f, old *evaluator.Flag, part string) bool {
 	return partText(inheritBuckets(f, old), part) == partText(old, part)
@@ -122,6 +175,8 @@ func withPart(f, from *evaluator.Flag, part string) *evaluator.Flag {
 	case at >= 0:
 		out.Rules = slices.Clone(f.Rules)
 		out.Rules[at].Disabled = from.Rules[ruleOfSwitch(from, part)].Disabled
+	case strings.HasPrefix(part, ruleClauses):
+		return withClauses(f, from, part)
 	case part == "prerequisites":
 		out.Prerequisites = from.Prerequisites
 	case part == "rules":
@@ -147,27 +202,28 @@ func hideResults(ctx context.Context, a *api, declared document, s *snapshot) er
 	if err != nil || old.Type != stored.Type || (old.Value == nil) != (stored.Value == nil) {
 		return nil
 	}
+	s.ended, err = findEndedKeys(ctx, a.flags.History, declared, s.revision, old, stored)
+	if err != nil {
+		return err
+	}
+	live := enddate.Of(old).WithoutKeys(s.ended).Flag // an expiry is no result
 	differing := slices.DeleteFunc(
-		slices.Concat(servingParts(stored), revertibleFields, []string{model.TargetEnabled}),
+		slices.Concat(servingParts(stored), clauseParts(live, stored), revertibleFields, []string{model.TargetEnabled}),
 		func(part string) bool {
-			return partText(old, part) == "" || partText(stored, part) == "" || samePart(old, stored, part)
+			return partText(live, part) == "" || partText(stored, part) == "" || samePart(live, stored, part)
 		},
 	)
-	verbs, err := findWriters(ctx, a, declared, old, s, slices.Clone(differing))
+	verbs, err := findWriters(ctx, a, declared, live, s, slices.Clone(differing))
 	if err != nil {
 		return err
 	}
 	shown := stored
 	s.Results = map[string]result{}
 	for _, part := range differing { // the parts of single rules precede the list, which is a result only if they do not explain it
-		if source := sourceOfResult(old, stored, part, verbs[part]); source != "" && !samePart(old, shown, part) {
+		if source := sourceOfResult(live, stored, part, verbs[part]); source != "" && !samePart(live, shown, part) {
 			s.Results[part] = result{source, partText(stored, part)}
-			shown = withPart(shown, old, part)
+			shown = withPart(shown, live, part)
 		}
-	}
-	s.ended, err = findEndedKeys(ctx, a.flags.History, declared, s.revision, old, stored)
-	if err != nil {
-		return err
 	}
 	refreshed := hideEndDates(old, shown, s.ended, merge.Flag)
 	s.definition, s.Dropped = flagDocument(refreshed.Flag), refreshed.Unlisted(old.Until)
@@ -201,18 +257,36 @@ func findWriters(
 	})
 }
 
+// removedTargets returns the targets of prior that results have removed.
+func removedTargets(prior *evaluator.Flag, current *snapshot) enddate.Dates {
+	cut := &evaluator.Flag{}
+	for _, rule := range prior.Rules {
+		if _, ok := current.Results[ruleClauses+rule.ID]; ok {
+			cut.Rules = append(cut.Rules, rule)
+		}
+	}
+	return enddate.Of(current.flag.stored).Unlisted(enddate.Of(cut).AllKeys())
+}
+
 // keepResults returns the planned flag with the results in the parts that the plan does not change.
 func keepResults(planned *evaluator.Flag, w *write) (*evaluator.Flag, error) {
 	prior, err := decodeFlag(w.prior)
 	if err != nil {
 		return nil, err
 	}
-	stored := w.current.flag.stored
+	// A removed target stays removed when the plan changes other targets of its list.
+	stored, removed := w.current.flag.stored, removedTargets(prior, w.current)
+	unedited := enddate.Of(planned).Unedited(enddate.Of(prior), removed).
+		With(enddate.Of(planned).Unedited(enddate.Of(prior).WithDates(nil), removed)) // deleting a date does not add the target again
+	dates := enddate.Of(planned).Dates().Filter(func(key string) bool { return unedited[key] == "" })
+	planned = enddate.Of(planned).WithoutKeys(unedited).WithUntil(dates).Flag
+	base := enddate.Of(prior).WithoutKeys(removed).Flag
 	for _, part := range slices.Backward(slices.Sorted(maps.Keys(w.current.Results))) { // the list of rules precedes their parts
 		switch found := w.current.Results[part]; {
-		case samePart(planned, stored, part):
-		case samePart(planned, prior, part):
-			if serve := model.ServeAt(stored, part); part != model.TargetEnabled && serve != nil {
+		case samePart(planned, stored, part), len(removed) > 0 && samePart(base, stored, part):
+		case samePart(planned, base, part):
+			isServing := part == model.TargetDefault || strings.HasPrefix(part, model.TargetRule)
+			if serve := model.ServeAt(stored, part); isServing && serve != nil {
 				for _, key := range model.ServedBy(*serve) {
 					if key != "" && !slices.ContainsFunc(planned.Variants, func(v evaluator.Variant) bool { return v.Key == key }) {
 						return nil, &rejection{fmt.Sprintf("Flag %s serves the variant %q", stored.Key, key),

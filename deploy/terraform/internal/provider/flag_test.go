@@ -239,3 +239,45 @@ resource "hoist_flag" "pay" {
 	require.Contains(t, w.flagJSON("pay"), `"third"`)
 	require.NotContains(t, w.flagJSON("pay"), `"beta"`)
 }
+
+func TestFlag_KeepsRemovedRulesAndTargets(t *testing.T) {
+	w := newWorkspace(t)
+	w.writeConfig(`
+resource "hoist_flag" "pay" {
+  environment = "dev"
+  key         = "pay"
+  type        = "boolean"
+  description = "first"
+  enabled     = true
+  until       = { bob = "2999-01-01T00:00:00Z" }
+  default     = jsonencode("off")
+  rules = jsonencode([
+    { id = "targets-on", if = [{ attribute = "targetingKey", operator = "in", values = ["ann", "bob"] }], then = "on" },
+    { id = "blocked", if = [{ attribute = "blocked", operator = "exists" }], then = "off" },
+    { id = "beta", if = [{ attribute = "beta", operator = "exists" }], then = "on" },
+    { id = "staff", if = [{ attribute = "staff", operator = "exists" }], then = "on" },
+  ])
+}`)
+	w.apply()
+	w.runCLI("flag", "target", "pay", "on", "bob", "--remove")
+	w.runCLI("flag", "rule", "remove", "pay", "beta")
+	w.runCLI("flag", "target", "pay", "off", "eve")
+	require.Empty(t, w.plan().changes)
+
+	w.runCLI("flag", "rule", "remove", "pay", "blocked")
+	w.runCLI("flag", "target", "pay", "on", "mallory")
+	require.Equal(t, map[string]string{"hoist_flag.pay": "update"}, w.plan().changes, "a release is drift")
+	w.runCLI("flag", "target", "pay", "on", "mallory", "--remove")
+	w.replaceInConfig(`"first"`, `"second"`, `"ann", `, `"ann", "carol", `, `attribute = "staff"`, `attribute = "employee"`)
+	w.apply()
+	stored := w.flagJSON("pay")
+	for _, text := range []string{`"second"`, `"carol"`, `"eve"`, `"blocked"`, `"employee"`} {
+		require.Contains(t, stored, text)
+	}
+	require.NotRegexp(t, `"bob"|"beta"`, stored)
+	require.Empty(t, w.plan().changes)
+
+	w.replaceInConfig(`attribute = "beta"`, `attribute = "tester"`, "2999-", "2998-")
+	w.apply()
+	require.Regexp(t, `"bob".*"tester"`, w.flagJSON("pay"))
+}

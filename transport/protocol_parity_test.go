@@ -58,6 +58,7 @@ type parityVariant struct {
 
 // writeOptions are hoist.v1.WriteOptions. REST has them in headers and in the query.
 type writeOptions struct {
+	Confirmed        bool    `json:"confirmed,omitempty"`
 	RequestID        string  `json:"requestId,omitempty"`
 	ExpectedRevision *uint64 `json:"expectedRevision,omitempty"`
 	Comment          string  `json:"comment,omitempty"`
@@ -406,6 +407,7 @@ func (s *parityServer) sendConnect(t *testing.T, request, token string, v parity
 	}
 	options := v.options
 	options.RequestID = "parity" // as over REST, a rejection is then recorded
+	options.Confirmed = true     // these servers do not know the usage of flags
 	if own, ok := fields["write"].(map[string]any); ok {
 		comment, _ := own["comment"].(string)
 		options.Comment = cmp.Or(options.Comment, comment)
@@ -439,6 +441,7 @@ func (s *parityServer) sendREST(t *testing.T, request, token string, v parityVar
 	}
 	optionHeaders := map[string]string{
 		"Hoist-Comment": v.options.Comment, "Hoist-Change": v.options.ChangeTitle, "Hoist-Guard": v.options.Guard,
+		"Hoist-Confirm": "true",
 	}
 	for name, value := range optionHeaders {
 		if value != "" {

@@ -175,6 +175,45 @@ func TestDeleteFlag_NeedsConfirmationOnlyIfInUse(t *testing.T) {
 	})
 }
 
+func TestRevert_NeedsConfirmationOnlyIfDeletedFlagIsInUse(t *testing.T) {
+	withFleetServingCheckout(t, func(t *testing.T, f *fleet) {
+		f.startServerWithConfig("a", nil)
+		time.Sleep(time.Minute) // in a bubble; the server has counted for the whole life of the next flags
+		history := hoistv1connect.NewHistoryServiceClient(f.network.httpClient, "http://a")
+		revert := &hoistv1.RevertRequest{At: fmt.Sprint(f.node.Store.State().Index())}
+		f.node.PutFlagJSON(t, flagServingOff("unused", ""))
+		_, err := history.Revert(t.Context(), revert)
+		require.NoError(t, err)
+
+		f.node.PutFlagJSON(t, flagServingOff("used", ""))
+		f.evaluateAsApplication("shop", "a", "used", `{}`)
+		_, err = history.Revert(t.Context(), revert)
+		require.Equal(t, "unconfirmed", client.Info(err).GetDetail().GetCode())
+		f.evaluateAsApplication("shop", "a", "used", `{}`)
+		revert.Write = &hoistv1.WriteOptions{Confirmed: true}
+		_, err = history.Revert(t.Context(), revert)
+		require.NoError(t, err)
+	})
+}
+
+func TestPromotionRollback_NeedsConfirmationIfDeletedFlagIsInUse(t *testing.T) {
+	withFleetServingCheckout(t, func(t *testing.T, f *fleet) {
+		f.startServerWithConfig("a", nil)
+		staging := model.Scope{Tenant: fsm.DefaultTenant, Environment: "staging"}
+		f.node.Write(t, fsm.SetPolicy{Scope: staging, Policy: model.Policy{RequiredApprovals: new(0)}})
+		created := f.mustRequest("POST", "a/api/v1/config/promotions", apitest.PromotionBody("dev", "staging", "FULL", ""))
+		id := apitest.JSONField(t, created.Body, "promotionId").(string)
+		path := "a/api/v1/config/promotions/" + id
+		f.mustRequest("POST", path+"/validate", "{}")
+		f.mustRequest("POST", path+"/execute", "{}")
+		f.mustRequest("POST", "a/ofrep/v1/evaluate/flags/checkout", apitest.OFREPRequestBody, "X-Hoist-Environment", "staging")
+		_, err := hoistv1connect.NewPromotionServiceClient(f.network.httpClient, "http://a").Move(t.Context(),
+			&hoistv1.MovePromotionRequest{Id: id, Move: "rollback"})
+		require.Equal(t, "unconfirmed", client.Info(err).GetDetail().GetCode())
+		f.mustRequest("POST", path+"/rollback", "{}", "Hoist-Confirm", "true")
+	})
+}
+
 func TestWarnings_PromotionThatArchivesFlagInUse(t *testing.T) {
 	withFleetServingCheckout(t, func(t *testing.T, f *fleet) {
 		f.startServerWithConfig("a", nil)

@@ -1,1 +1,1 @@
-import"./chunk-WI7B77XY.js";
+import"./chunk-ZS44LYV3.js";

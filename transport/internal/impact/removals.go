@@ -49,10 +49,14 @@ func keysOf(removals []removal) (keys []string) {
 	return keys
 }
 
-// InUse returns why applications may still evaluate a flag of env, or nothing if the flag can be removed. action is "deleting it" or
-// "archiving it". It queries the other servers.
-func (checker *Checker) InUse(ctx context.Context, env *fsm.Environment, key, action string) problem.List {
-	found := checker.findUses(ctx, env, []removal{{key: key, action: action}})
+// InUse returns why applications may still evaluate flags of env, or nothing if the flags can be removed. action is a phrase such as
+// "deleting it". It queries the other servers.
+func (checker *Checker) InUse(ctx context.Context, env *fsm.Environment, action string, keys ...string) problem.List {
+	var removals []removal
+	for _, key := range keys {
+		removals = append(removals, removal{key: key, action: action})
+	}
+	found := checker.findUses(ctx, env, removals)
 	return append(found.warnings, found.caveats...)
 }
 

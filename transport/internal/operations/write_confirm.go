@@ -23,7 +23,7 @@ func (wr *writer) checkConfirmed(ctx context.Context, w *checkedWrite, p fsm.Pro
 	if o.GetConfirmed() || o.GetDryRun() || o.GetChangeTitle() != "" || o.GetChangeId() != "" {
 		return nil
 	}
-	risks := wr.risksToConfirm(ctx, w, built)
+	risks := wr.risksToConfirm(ctx, w, p, built, shaped)
 	if len(risks) == 0 {
 		return nil
 	}
@@ -40,34 +40,60 @@ func (wr *writer) checkConfirmed(ctx context.Context, w *checkedWrite, p fsm.Pro
 	return w.Target.Annotate(problem.WithAdvice(rejection, advice))
 }
 
-// risksToConfirm describes the flag in use that a command removes, and the kills that it weakens.
-func (wr *writer) risksToConfirm(ctx context.Context, w *checkedWrite, cmd fsm.Command) (risks []string) {
+// risksToConfirm describes the flags in use that a command removes, and the kills that it weakens.
+func (wr *writer) risksToConfirm(ctx context.Context, w *checkedWrite, p fsm.Proposal, cmd, shaped fsm.Command) (risks []string) {
 	env, ok := w.EnvironmentBefore() // a kill or a disable has none
 	if !ok {
 		return nil
 	}
-	if _, restores := cmd.(fsm.Restore); restores {
+	_, isUndo := cmd.(fsm.Restore)
+	action, removed := removalBy(w, env, cmd), []string{w.Target.Key}
+	if transition, ok := cmd.(fsm.TransitionChange); w.IsRevert || ok && transition.Action == fsm.ChangeActionRollback {
+		var trial checkedWrite
+		receipt, err := wr.simulate(ctx, p, shaped, &trial)
+		if err != nil || receipt.Items == 0 { // the write fails too, or only requests a rollback
+			return nil
+		}
+		isUndo = true
+		after, _ := trial.simulated.Environment(env.Tenant(), env.Key())
+		if removed = removedFlags(env, after); len(removed) > 0 {
+			action = "removing it"
+		}
+	}
+	if isUndo {
 		for _, risk := range w.Before.UndoRisksOf(cmd) {
 			risks = append(risks, risk.String())
 		}
 	}
-	if action := removalBy(w, env, cmd); action != "" {
+	if action != "" {
 		ctx, cancel := context.WithTimeout(ctx, usageTimeout)
 		defer cancel()
-		for _, use := range wr.checker.Impact.InUse(ctx, env, w.Target.Key, action) {
+		for _, use := range wr.checker.Impact.InUse(ctx, env, action, removed...) {
 			risks = append(risks, use.Message)
 		}
 	}
 	return risks
 }
 
+// isServed reports whether a flag exists and is not archived.
+func isServed(env *fsm.Environment, key string) bool {
+	f, _, exists := env.Snapshot().Flag(key)
+	return exists && !f.Archived()
+}
+
+// removedFlags returns the keys of the flags that were deleted or archived between two states of an environment.
+func removedFlags(before, after *fsm.Environment) (keys []string) {
+	for _, f := range before.Snapshot().Flags() {
+		if !f.Archived() && !isServed(after, f.Key()) {
+			keys = append(keys, f.Key())
+		}
+	}
+	return keys
+}
+
 // removalBy returns how a command takes the flag that it names away from applications, or "" if it does not.
 func removalBy(w *checkedWrite, env *fsm.Environment, cmd fsm.Command) string {
-	isServedIn := func(env *fsm.Environment) bool {
-		f, _, exists := env.Snapshot().Flag(w.Target.Key)
-		return exists && !f.Archived()
-	}
-	if w.Target.Object != model.ObjectFlag || !isServedIn(env) {
+	if w.Target.Object != model.ObjectFlag || !isServed(env, w.Target.Key) {
 		return ""
 	}
 	archives := false
@@ -81,7 +107,7 @@ func removalBy(w *checkedWrite, env *fsm.Environment, cmd fsm.Command) string {
 	case fsm.Restore:
 		if fsm.Check(c) == nil {
 			after, err := w.Before.AfterCommands(env, w.Caller.Actor, []fsm.Command{c})
-			archives = err == nil && !isServedIn(after)
+			archives = err == nil && !isServed(after, w.Target.Key)
 		}
 	}
 	if archives {

@@ -92,3 +92,23 @@ func TestErrors_NameWhatWasMeant(t *testing.T) {
 	outputOf(t, "flag rule add search --if /segment=beta --then on")
 	require.Contains(t, outputOf(t, "eval search --user ann -c segment=beta --explain"), "off")
 }
+
+func TestPromotionRollback_NeedsConfirmationToWeakenAKill(t *testing.T) {
+	t.Parallel()
+	startDevServer(t)
+	promote := func() string {
+		id := jsonField(t, mustRun(t, "promotion", "create", "--from", "dev", "--to", "staging", "-o", "json"), "promotion", "id")
+		outputOfLines(t, "promotion validate "+id, "promotion execute "+id)
+		return id
+	}
+	outputOfLines(t, "flag create payments --enabled", "flag create cart --enabled", "env policy staging --approvals 0")
+	promote()
+	outputOfLines(t, "flag set payments --description Cards")
+	outputOfLines(t, "promotion rollback "+promote()) // nothing is lost
+
+	outputOfLines(t, "flag set cart --prerequisite payments")
+	id := promote()
+	outputOfLines(t, "flag kill payments -e staging")
+	mustFail(t, failure.ExitConflict, "--yes", "promotion", "rollback", id)
+	outputOfLines(t, "promotion rollback --yes "+id)
+}

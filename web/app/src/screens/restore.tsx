@@ -20,8 +20,8 @@ import { ActionButton } from "../parts/act";
 import { useLoaded } from "../loaded";
 import { missingRole } from "../permissions";
 
-/** The server rejects a restore with one of these warnings, unless its author has confirmed it. */
-const confirmedCodes = ["weakened-kill", "in-use", "possibly-in-use", "usage-unknown"];
+/** The server rejects a restore or a revert with one of these warnings, unless its author has confirmed it. */
+export const confirmedCodes = ["weakened-kill", "in-use", "possibly-in-use", "usage-unknown"];
 
 /** confirmRestore shows the diff from the current version to an earlier one. The write fails if current is no longer the newest version. */
 export function confirmRestore(

@@ -1,6 +1,7 @@
 // The dialogs that revert an environment to an earlier time, or a promotion. Both show the diff first.
 import { api, ApiError } from "../api";
 import type { ChangedItemJson } from "../api/hoist/v1/change_pb";
+import type { ReceiptJson } from "../api/hoist/v1/common_pb";
 import type { DiffRevertResponseJson } from "../api/hoist/v1/history_pb";
 import type { ManifestChangeJson } from "../api/hoist/v1/manifest_pb";
 import { navigate, screen } from "../address";
@@ -14,9 +15,25 @@ import { loadVersions } from "../versions";
 import { dryRun, isProtected, showProposal, write } from "../write";
 import { definitionKind, ItemList } from "./differences";
 import { Effect } from "./effect";
+import { confirmedCodes } from "./restore";
 
 /** Beyond this many items, the dialog shows the server's description of a change, which needs no further requests. */
 const maxLoadedDiffs = 50;
+
+/** risksOf returns the warnings of a dry run that need a confirmation. */
+const risksOf = (receipt?: ReceiptJson): string[] =>
+  warningsOf(receipt)
+    .filter((w) => confirmedCodes.includes(w.code ?? ""))
+    .map((w) => describeWarning(w));
+
+function Note({ text }: { text: string }) {
+  return (
+    <p class="note">
+      <Icon name="warn" />
+      <span>{text}</span>
+    </p>
+  );
+}
 
 async function loadItem(env: string, plan: DiffRevertResponseJson, change: ManifestChangeJson, index: number): Promise<ChangedItemJson> {
   const item = { kind: change.object, key: change.key, lines: change.lines, change: change.action === "delete" ? "removed" : "modified" };
@@ -42,6 +59,8 @@ export async function confirmEnvironmentRevert(env: string, at: string): Promise
     toast.value = { harm: true, text: [`Nothing can be reverted in ${env} since ${time}.`, ...notes].join("\n") };
     return;
   }
+  const preview = await dryRun("HistoryService/Revert", { environment: env, at }).catch(() => undefined); // the write reports the error
+  notes.push(...risksOf(preview?.receipt));
   const propose = isProtected(env);
   const subject = propose ? "This opens a change request that changes" : "This changes";
   openDialog({
@@ -53,10 +72,7 @@ export async function confirmEnvironmentRevert(env: string, at: string): Promise
     more: () => (
       <div class="stack">
         {notes.map((note) => (
-          <p key={note} class="note">
-            <Icon name="warn" />
-            <span>{note}</span>
-          </p>
+          <Note key={note} text={note} />
         ))}
         <ItemList items={items} env={env} linked={false} />
       </div>
@@ -66,7 +82,7 @@ export async function confirmEnvironmentRevert(env: string, at: string): Promise
     act: async (comment) => {
       const revert = write(
         "HistoryService/Revert",
-        { environment: env, at, write: { expectedRevision: plan.environmentRevision, comment } },
+        { environment: env, at, write: { expectedRevision: plan.environmentRevision, comment, confirmed: Boolean(preview) } },
         `Revert to ${time}`,
       );
       const { receipt } = await revert.catch((e: unknown) => {
@@ -107,6 +123,7 @@ export async function confirmPromotionRevert(id: string, done: () => void): Prom
       change: item.before ? "modified" : "removed",
     };
   });
+  const risks = risksOf(preview.receipt);
   const policyWarning = warningsOf(preview.receipt).find((w) => w.code === "needs-approval" || w.code === "emergency");
   openDialog({
     title: "Revert this promotion?",
@@ -119,6 +136,9 @@ export async function confirmPromotionRevert(id: string, done: () => void): Prom
     more: () => (
       <div class="stack">
         {policyWarning && <p class="note">{describeWarning(policyWarning)}</p>}
+        {risks.map((risk) => (
+          <Note key={risk} text={risk} />
+        ))}
         {edited.length > 0 && (
           <label class="inline note harm">
             <input type="checkbox" required /> Overwrite the edits that were made after the promotion: {edited.map((e) => e.key).join(", ")}
@@ -133,7 +153,13 @@ export async function confirmPromotionRevert(id: string, done: () => void): Prom
       if (edited.length > 0 && !same((await api.read("PromotionService/Drift", { id })).items, edited)) {
         throw new Error(`Nothing was reverted: ${env} has changed since this diff was made. Cancel, and open the revert again.`);
       }
-      const response = await write("PromotionService/Move", { id, move: "rollback", comment, force: edited.length > 0 });
+      const response = await write("PromotionService/Move", {
+        id,
+        move: "rollback",
+        comment,
+        force: edited.length > 0,
+        write: { confirmed: risks.length > 0 },
+      });
       if (showProposal({ changeId: response.promotion?.rollbackChangeId })) {
         return;
       }

@@ -442,7 +442,7 @@ is set.`,
 	})
 	c.Flags().BoolVar(&force, "force", false, "roll back even if items were edited after the promotion; those edits are lost")
 	c, w = a.ChangingAnywhere(c, fsm.TransitionChange{})
-	return c
+	return command.Confirming(c, "removing a flag that is in use, or weakening a kill")
 }
 
 func promotionDriftCommand(a *command.App) *cobra.Command {

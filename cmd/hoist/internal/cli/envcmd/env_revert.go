@@ -108,6 +108,7 @@ func (r *envRevert) send(
 	ctx context.Context, n *remote.Node, w *command.Writing, at command.HistoryPoint,
 ) (*hoistv1.RevertResponse, error) {
 	return command.Send(ctx, r.app, w, func(ctx context.Context, o *hoistv1.WriteOptions) (*hoistv1.RevertResponse, error) {
+		o.Confirmed = true // run has required --yes, or the environment's name after showing the warnings of a dry run
 		return n.History.Revert(ctx, &hoistv1.RevertRequest{Environment: n.Environment, At: at.RequestValue(), Write: o})
 	})
 }

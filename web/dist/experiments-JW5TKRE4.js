@@ -1,1 +1,0 @@
-import{b as o,c as r}from"./chunk-CJ5QSMWR.js";import"./chunk-NU4MU4I7.js";import"./chunk-LKNRRH5Z.js";import"./chunk-V33TS4XR.js";import"./chunk-IJT3SRUS.js";import"./chunk-GEY4NAOW.js";import"./chunk-I3CK2RBR.js";import"./chunk-UES2ID4A.js";import"./chunk-UQVJ3SMB.js";import"./chunk-2QISLTKT.js";import"./chunk-WI7B77XY.js";export{r as Experiments,o as useExperiments};

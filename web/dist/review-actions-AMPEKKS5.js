@@ -1,1 +1,0 @@
-import{a as o,b as r}from"./chunk-6N3VUV4T.js";import"./chunk-FUYK3GZ4.js";import"./chunk-I3CK2RBR.js";import"./chunk-IK7DD5UF.js";import"./chunk-QWSRUJOZ.js";import"./chunk-UES2ID4A.js";import"./chunk-UQVJ3SMB.js";import"./chunk-2QISLTKT.js";import"./chunk-WI7B77XY.js";export{r as ReviewActions,o as confirmCancel};

@@ -1,1 +1,0 @@
-import{a as o,b as r,c as m}from"./chunk-IK7DD5UF.js";import"./chunk-QWSRUJOZ.js";import"./chunk-UES2ID4A.js";import"./chunk-UQVJ3SMB.js";import"./chunk-2QISLTKT.js";import"./chunk-WI7B77XY.js";export{o as editActions,r as editAlternative,m as unblockActions};

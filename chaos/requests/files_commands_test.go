@@ -52,7 +52,7 @@ var commandScripts = []string{
 	"flag disable other --change later; change schedule $ID --at 2099-01-01T00:00:00Z; change cancel $ID",
 	"flag set other --default b -e $SOURCE; promotion create $SOURCE $TARGET --flag other --validate; " +
 		"promotion approve $ID --token $APPROVER; promotion execute $ID; promotion rollback $ID --comment errors",
-	"flag set other --default b -e $SOURCE; promotion create $SOURCE $TARGET --flag other --validate; " +
+	"flag set other --default b -e $SOURCE; promotion create $SOURCE $TARGET --flag other --validate --force; " +
 		"promotion schedule $ID --at 2099-01-01T00:00:00Z; promotion cancel $ID",
 	"env create $NAME; env delete $NAME --yes",
 	"env freeze --flag other --reason review; env unfreeze --flag other",

@@ -10,7 +10,7 @@ import (
 	"github.com/hoistflags/hoist/fsm/replay/itemnode"
 )
 
-// replacedMembersText returns the sentence about the existing segments whose members a promotion replaces, or "" if there are none. The
+// replacedMembersText returns the sentence about the existing segments whose members a promotion changes, or "" if there are none. The
 // row of a flag names only the segment, which would suggest that its members stay the same.
 func replacedMembersText(write *fsm.WriteEffect) string {
 	d := &describer{write: write}
@@ -24,7 +24,7 @@ func replacedMembersText(write *fsm.WriteEffect) string {
 		return ""
 	}
 	slices.Sort(keys)
-	text := "Replaces the members of " + english.PluralWord(len(keys), "segment ", "segments ") + quoteList(keys, "and")
+	text := "Changes the members of " + english.PluralWord(len(keys), "segment ", "segments ") + quoteList(keys, "and")
 	if lists := d.segment(keys[0]).lists; len(keys) == 1 && lists != nil && len(lists.dropped) > 0 {
 		text += fmt.Sprintf(", which loses %d included %s", len(lists.dropped), english.PluralWord(len(lists.dropped), "key", "keys"))
 	}

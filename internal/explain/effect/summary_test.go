@@ -187,7 +187,7 @@ func TestDescribe_LimitsSummaryTo2000Bytes(t *testing.T) {
 
 func TestDescribe_NamesSegmentsThatPromotionReplaces(t *testing.T) {
 	qa := func(key string) fsm.Command { return putSegmentCommand(`{"key":"qa","include":["` + key + `"]}`) }
-	const replaces = "Replaces the members of segment `beta`"
+	const replaces = "Changes the members of segment `beta`"
 	for name, c := range map[string]struct {
 		write fsm.Command
 		want  string
@@ -195,10 +195,10 @@ func TestDescribe_NamesSegmentsThatPromotionReplaces(t *testing.T) {
 		"one key is lost":     {putBeta(includeField("u0 u1")), replaces + ", which loses 1 included key."},
 		"two keys are lost":   {putBeta(includeField("u0")), replaces + ", which loses 2 included keys."},
 		"a key is added":      {putBeta(includeField("u0 u1 u2 u3")), replaces + "."},
-		"two segments":        {batchOf(qa("u1"), putBeta("")), "Replaces the members of segments `beta` and `qa`."},
+		"two segments":        {batchOf(qa("u1"), putBeta("")), "Changes the members of segments `beta` and `qa`."},
 		"a new segment":       {putSegmentWithRule("new", isPro), None},
 		"only a description":  {putBeta(`"description":"text",` + includeField("u0 u1 u2")), None},
-		"a flag changes also": {batchOf(putBeta(includeField("u0 u1 u2 u3")), putF("on")), "Flag `f`: Everyone gets `on` instead of `off`.\nReplaces the members of segment `beta`."},
+		"a flag changes also": {batchOf(putBeta(includeField("u0 u1 u2 u3")), putF("on")), "Flag `f`: Everyone gets `on` instead of `off`.\nChanges the members of segment `beta`."},
 	} {
 		t.Run(name, func(t *testing.T) {
 			n := newNode(t)

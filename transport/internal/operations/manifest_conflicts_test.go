@@ -103,6 +103,7 @@ func TestManifestApply_KeepsDriftAndWithholdsConflicts(t *testing.T) {
 		{"AUTHOR 25%, set 1%, AUTHOR 50%, set 50%, AUTHOR 50%, AUTHOR 60%", "60%", ""},
 		{"AUTHOR 25%, set 1%, AUTHOR 50% disabled", "1% disabled", "conflict"},
 		{"AUTHOR 25%, set 1%, AUTHOR 50% disabled, set 1%, AUTHOR 50% disabled", "1%", "conflict"},
+		{"AUTHOR 1%, set 30%, set 10%, AUTHOR 30%", "10%", "conflict"},
 		{"AUTHOR 25%, set 100%, AUTHOR 50%", "100%", "conflict"},
 		{"AUTHOR 25%, set 100%, AUTHOR 10%", "10%", ""},
 		{"AUTHOR 5, set 30, AUTHOR 10", "30", "conflict"},

@@ -87,7 +87,7 @@ func TestPromotion_ReportsDriftAndEffectOfRollback(t *testing.T) {
 
 	f.moveChange(f.caller("approver", model.RoleApprover), id, fsm.ChangeActionApprove)
 	executed := f.moveChange(f.admin, id, operations.ParsePromotionAction("execute"))
-	require.Contains(t, executed.GetEffect().GetSummary(), "Replaces the members of segment")
+	require.Contains(t, executed.GetEffect().GetSummary(), "Changes the members of segment")
 	drifted, err := operations.DriftedItems(f.env(staging), f.storedChange(id))
 	require.NoError(t, err)
 	require.Empty(t, drifted)

@@ -141,11 +141,11 @@ test("promotion: keeps the target's members, is edited, and is reverted through 
   await author.getByText("In staging, big includes acme (by targetingKey).").waitFor();
   await author.getByText("In dev, it includes tester (by targetingKey).").waitFor();
   await author.getByLabel("Replace big").check();
-  await author.locator(".effect", { hasText: /Replaces the members of segment big, which loses 1 included key/ }).waitFor();
+  await author.locator(".effect", { hasText: /Changes the members of segment big, which loses 1 included key/ }).waitFor();
   await assertAccessible(author);
   await button(author, "Propose").click();
   await author.getByRole("link", { name: "Promote checkout from dev" }).click();
-  await author.locator(".effect", { hasText: /Replaces the members/ }).waitFor();
+  await author.locator(".effect", { hasText: /Changes the members/ }).waitFor();
   assert.equal(
     await author
       .locator(".note")

@@ -27,7 +27,7 @@ func TestPromotion_KeepsOrReplacesSegmentMembers(t *testing.T) {
 	requireServed("acme", "on")
 	requireServed("tester", "off")
 
-	const sentence = "(?m)^Replaces the members of segment `big`, which loses 2 included keys"
+	const sentence = "(?m)^Changes the members of segment `big`, which loses 2 included keys"
 	require.Regexp(t, sentence, jsonField(t, promote("--keep-segments=false", "--dry-run", "-o", "json"), "receipt", "effect", "summary"))
 	executed := promote("--replace-segment", "big", "--execute", "-o", "json")
 	require.Regexp(t, sentence, jsonField(t, executed, "receipt", "effect", "summary"))

@@ -7,6 +7,7 @@ import (
 	"net/http"
 	"net/http/httptest"
 	"os"
+	"regexp"
 	"strings"
 	"sync/atomic"
 	"testing"
@@ -252,11 +253,11 @@ func TestOperator_WithRealAPIServer_Long(t *testing.T) {
 		k.waitForReason(t, "live", "Rejected")
 		require.NotContains(t, exportEnvironment(t, "production"), "old")
 
-		hoisttest.MustRun(t, "change", "approve", propose(configYAML("old", "third")))
+		approveAsRead(t, propose(configYAML("old", "third")))
 		k.waitForReason(t, "live", "Applied")
 		both := propose(configYAML("new", "fourth"))
 		require.Contains(t, exportEnvironment(t, "production"), "third")
-		hoisttest.MustRun(t, "change", "approve", both)
+		approveAsRead(t, both)
 		k.waitForReason(t, "live", "Applied")
 		require.Contains(t, exportEnvironment(t, "production"), "fourth")
 		require.NotContains(t, exportEnvironment(t, "production"), "third")
@@ -266,7 +267,7 @@ func TestOperator_WithRealAPIServer_Long(t *testing.T) {
 		hoisttest.MustRun(t,
 			"apply", "-e", "production", hoisttest.WriteTempFile(t, "urgent.yaml", "flags: ["+configYAML("new", "urgent")+"]"))
 		hoisttest.MustRun(t, "env", "policy", "production", "--protected=true")
-		hoisttest.MustRun(t, "change", "approve", overtaken)
+		approveAsRead(t, overtaken)
 		hoisttest.WaitFor(t, "the one that cannot be applied is cancelled", func() bool {
 			return strings.Contains(hoisttest.MustRun(t, "change", "get", overtaken, "-o", "json"), "CANCELLED")
 		})
@@ -276,7 +277,7 @@ func TestOperator_WithRealAPIServer_Long(t *testing.T) {
 			again = strings.Fields(k.waitForReason(t, "live", "WaitingForApproval"))[2]
 			return again != overtaken
 		})
-		hoisttest.MustRun(t, "change", "approve", again)
+		approveAsRead(t, again)
 		k.waitForReason(t, "live", "Applied")
 		require.Contains(t, exportEnvironment(t, "production"), "fifth")
 	})
@@ -284,4 +285,11 @@ func TestOperator_WithRealAPIServer_Long(t *testing.T) {
 	t.Run("edits are applied after a token rotation and an expired watch", finishTokenRotation)
 
 	t.Run("nothing is pruned if Kubernetes deletes a FlagSet or drops its flags", k.testOnlyUsersPrune)
+}
+
+// approveAsRead approves a change request with the hash of its diff, which a request needs once the operator has updated it.
+func approveAsRead(t *testing.T, id string) {
+	t.Helper()
+	hash := regexp.MustCompile(`"diffHash": *"(\w+)"`).FindStringSubmatch(hoisttest.MustRun(t, "change", "get", id, "-o", "json"))[1]
+	hoisttest.MustRun(t, "change", "approve", id, "--hash", hash)
 }

@@ -22,7 +22,8 @@ func TestCommands_WritesHaveTheirOptions(t *testing.T) {
 		"token show", "whoami", "context",
 		"flag usage", "flag refs", "flag manifest", "metric sources"}
 	// These write, but no policy rejects them, so they cannot be part of a change request.
-	alwaysDirect := []string{"env", "tenant", "token", "member", "metric", "change", "promotion", "experiment create", "experiment delete",
+	alwaysDirect := []string{"env", "tenant", "token", "member", "metric", "change", "promotion", "experiment create", "experiment set",
+		"experiment delete",
 		"rollout pause", "rollout approve", "rollout dismiss", "guard", "notification"}
 
 	writes := 0

@@ -315,7 +315,8 @@ func loadFlagForEdit(
 	if err != nil {
 		return nil, err
 	}
-	if flag.Key = cmp.Or(flag.GetKey(), key); flag.GetKey() != key {
+	flag.Key = cmp.Or(flag.GetKey(), key)
+	if flag.GetKey() != key {
 		return nil, failure.Usage(cmd, "the file defines %q, not %q", flag.GetKey(), key)
 	}
 	unconditional := *w

@@ -4,6 +4,7 @@ module github.com/hoistflags/hoist/bench
 go 1.26.0
 
 require (
+	github.com/dustin/go-humanize v1.1.0
 	github.com/growthbook/growthbook-golang v0.7.0
 	github.com/hoistflags/hoist v0.0.0
 	github.com/launchdarkly/go-sdk-common/v3 v3.1.0

@@ -27,7 +27,7 @@ type OutOfBandWrite struct {
 // overwrites.
 func (d *definitions) Merge(files Content, force bool) (Content, []OutOfBandWrite) {
 	var out []OutOfBandWrite
-	m := newFilesMerger(d, drift.Options{Force: force}, nil)
+	m := newFilesMerger(d, drift.Options{Force: force, Overwrites: true}, nil)
 	merged := m.mergeItems(files)
 	for _, it := range m.items {
 		kind, key := it.Object()

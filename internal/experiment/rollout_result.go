@@ -6,6 +6,7 @@ import (
 	"math"
 	"slices"
 
+	"github.com/dustin/go-humanize"
 	"github.com/dustin/go-humanize/english"
 
 	"github.com/hoistflags/hoist/fsm/model"
@@ -160,7 +161,7 @@ func (rr *RolloutResult) compare(r *model.Rollout, metric int, stable, candidate
 func describeMissingUsers(test sequential.Test, totals sequential.Stratum, weight model.Percent) string {
 	counted := english.Plural(int(totals.Control.Users+totals.Treatment.Users), "user", "")
 	if missing, ok := test.MissingUsers(totals, weight); ok {
-		return fmt.Sprintf("; %s%s, and needs about %d more", reasons.MarginUsers, counted, missing)
+		return fmt.Sprintf("; %s%s, and needs about %s more", reasons.MarginUsers, counted, humanize.Comma(int64(missing)))
 	}
 	return "; " + reasons.MarginUsers + counted + ", whose difference is too large for a pass"
 }

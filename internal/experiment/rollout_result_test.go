@@ -60,7 +60,7 @@ func TestRolloutResultOf_VerdictsAndSummaries(t *testing.T) {
 			true, "checkout errors: 5.0 % against 5.0 %, no significant difference at 98 % confidence"},
 		"a margin, not proven yet": {rolloutWithOutcomes(50, 1, [2]int64{100, 100}, [2]int64{5, 5}, 5), experiment.Undecided,
 			true, "checkout errors: 5.0 % against 5.0 %, no significant difference at 98 % confidence; not decided yet; " +
-				"the test of the margin has 1000 users, and needs about 19000 more"},
+				"the test of the margin has 1,000 users, and needs about 19,000 more"},
 		"a margin that is proven": {rolloutWithOutcomes(50, 5, [2]int64{100, 100}, [2]int64{5, 5}, 20), experiment.Harmless,
 			true, "checkout errors: 5.0 % against 5.0 %, no significant difference at 98 % confidence"},
 		"nobody": {

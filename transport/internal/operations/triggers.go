@@ -102,7 +102,8 @@ func (t Triggers) fireAlerts(
 	ctx context.Context, req Request, token *fsm.Token, firing []model.Alert, resolved []model.AlertID,
 ) (*hoistv1.FireTriggerResponse, error) {
 	if o := req.Options; o != nil &&
-		!proto.Equal(o, &hoistv1.WriteOptions{RequestId: o.GetRequestId(), Comment: o.GetComment(), DryRun: o.GetDryRun()}) {
+		!proto.Equal(o, &hoistv1.WriteOptions{RequestId: o.GetRequestId(), Comment: o.GetComment(), DryRun: o.GetDryRun(),
+			Confirmed: o.GetConfirmed()}) {
 		return nil, rest.Malformed("write options",
 			"a trigger acts immediately and unconditionally; send only a request ID, a comment or the dry-run option")
 	}

@@ -59,9 +59,9 @@ func TestUndoWarnings_AreLimited(t *testing.T) {
 		undoWarnings(risks)[20:].Strings())
 }
 
-func TestDeferCommands_AdvisesExportAfterScheduledWrite(t *testing.T) {
-	for startsLater, remedy := range map[bool]string{false: "to update the files", true: "to update the files once it has run"} {
-		warning := deferCommands(problem.List{departureWarning(drift.Departure{Node: "flag/launch"})}, "", startsLater)[0]
-		require.Equal(t, remedy, warning.Remedy)
+func TestDeferCommands_OffersKillOnlyForImmediateDisable(t *testing.T) {
+	for startsLater, command := range map[bool]string{false: "hoist flag kill launch", true: ""} {
+		warning := deferCommands(problem.List{departureWarning(drift.Departure{Node: "flag/launch", Disables: true})}, "", startsLater)[0]
+		require.Equal(t, command, warning.Command)
 	}
 }

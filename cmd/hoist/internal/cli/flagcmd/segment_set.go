@@ -39,7 +39,7 @@ func segmentSetCommand(a *command.App) *cobra.Command {
 to change single keys, use add or remove. The write fails if the segment was edited concurrently.
 
 ` + keyFileHelp,
-		Example: `  hoist segment set staff --owner people
+		Example: `  hoist segment set staff --owner identity
   hoist segment set customers --keys-from customers.csv --column "Customer ID"
   hoist segment set staff -f staff.yaml --members-only=false`,
 	})

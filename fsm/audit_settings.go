@@ -89,6 +89,13 @@ func policyChanges(before, after model.Governance) string {
 
 // tokenChanges compares the permissions of a token. A revoked token has none.
 func tokenChanges(before, after *Token) string {
+	if before != nil && before.RevokedAt > 0 && after.ClientsDismissed {
+		return describeChanges(before, after, func(t *Token) any {
+			return struct {
+				ClientsDismissed bool `json:"clientsDismissed"`
+			}{t.ClientsDismissed}
+		})
+	}
 	if after.RevokedAt > 0 {
 		after = nil
 	}

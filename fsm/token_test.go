@@ -298,6 +298,22 @@ func TestRevokeToken_AuditEventHasReasonAndPreviousHash(t *testing.T) {
 	}
 }
 
+func TestRevokeToken_DismissesClientsLater(t *testing.T) {
+	n := newNode(t)
+	shop := n.createToken("shop", model.Grant{Kind: model.TokenServer, Environments: []string{dev.Environment}})
+	dismiss := fsm.RevokeToken{Tenant: dev.Tenant, ID: shop.Token, DismissClients: true}
+	_, err := n.store.State().Try(n.proposalFrom(shop, dismiss))
+	require.ErrorContains(t, err, "cannot dismiss its own clients")
+	n.mustApply(fsm.RevokeToken{Tenant: dev.Tenant, ID: shop.Token, Reason: "leaked"})
+	require.True(t, n.mustApply(dismiss).Changed)
+	require.False(t, n.mustApply(dismiss).Changed)
+	require.False(t, n.mustApply(fsm.RevokeToken{Tenant: dev.Tenant, ID: shop.Token}).Changed)
+	token, _ := n.store.State().Token(shop.Token)
+	require.True(t, token.ClientsDismissed)
+	require.Equal(t, "leaked", token.Reason)
+	require.Error(t, nodeOfVersion(t, 12).store.State().CheckSupported(dismiss))
+}
+
 func TestRevokeToken_NamesOtherTenantOnlyToCallerWhoMayRevokeThere(t *testing.T) {
 	n := newNode(t)
 	n.mustApply(fsm.CreateTenant{Tenant: "shop"})

@@ -68,6 +68,7 @@ func (s *Server) preauthorize(h http.Handler) http.Handler {
 		// A public procedure needs no token, so an invalid token is ignored.
 		if err != nil && p.Reach != model.ReachOpen {
 			s.auth.Denied(caller, r.URL.Path, err)
+			s.recordRejectedCall(r)
 			s.meters.Requests.WithLabelValues(r.URL.Path, s.connectError(err).Code().String()).Inc()
 			s.reject(w, r, apierror.From(err))
 			return

@@ -170,6 +170,13 @@ groups:
         annotations:
           summary: "{{ $value }} clients of {{ $labels.environment }} do not serve its current flags"
           runbook_url: https://github.com/hoistflags/hoist/blob/main/docs/alerts.md#hoistclientslag
+      - alert: HoistClientsRejected
+        expr: max by (namespace, job, tenant, environment) (hoist_clients{state="rejected"}) > 0
+        for: 2m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $value }} clients of {{ $labels.environment }} call with a revoked or expired token, and get no kills"
+          runbook_url: https://github.com/hoistflags/hoist/blob/main/docs/alerts.md#hoistclientsrejected
       - alert: HoistRolloutCannotMeasure
         expr: sum by (namespace, job, provider) (increase(hoist_metric_query_errors_total[15m])) > 5
         labels: {severity: warning}

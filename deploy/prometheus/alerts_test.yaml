@@ -442,6 +442,19 @@ tests:
               runbook_url: https://github.com/hoistflags/hoist/blob/main/docs/alerts.md#hoistclientslag
   - interval: 1m
     input_series:
+      - {series: 'hoist_clients{state="rejected",tenant="default",environment="production",instance="a:7700",job="hoist"}', values: '0 1 0 0 2x10'}
+    alert_rule_test:
+      - eval_time: 3m
+        alertname: HoistClientsRejected
+      - eval_time: 7m
+        alertname: HoistClientsRejected
+        exp_alerts:
+          - exp_labels: {severity: warning, job: hoist, tenant: default, environment: production}
+            exp_annotations:
+              summary: "2 clients of production call with a revoked or expired token, and get no kills"
+              runbook_url: https://github.com/hoistflags/hoist/blob/main/docs/alerts.md#hoistclientsrejected
+  - interval: 1m
+    input_series:
       - {series: 'hoist_cluster_time_offset_seconds{instance="a:7700",job="hoist"}', values: '2x9 -30x10'}
     alert_rule_test:
       - eval_time: 9m

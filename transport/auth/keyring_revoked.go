@@ -15,7 +15,7 @@ import (
 const maxRevoked = 1000
 
 // revokedTokens returns the held tokens that are missing from the complete message m because they were revoked, with RevokedAt set.
-// Upstreams omit revoked tokens, so an edge can only infer this. It affects only the error message: a missing token is rejected anyway.
+// Upstreams omit revoked tokens other than server and edge tokens, so an edge can only infer this. A missing token is rejected anyway.
 // listed are the decoded tokens of m.
 func (s *keyringState) revokedTokens(m *hoistv1.FollowTokensResponse, listed []*fsm.Token) (revoked []*fsm.Token) {
 	present := make(map[string]bool, len(listed))

@@ -300,6 +300,19 @@ func (a *Authenticator) AuthenticateOnce(h http.Header) (*Token, error) {
 	return p, nil
 }
 
+// EndedToken returns the revoked or expired token whose secret a request has, or nil.
+func (a *Authenticator) EndedToken(h http.Header) *fsm.Token {
+	text, err := credential(h)
+	if err != nil {
+		return nil
+	}
+	p, digest := a.Current().ByID[model.CredentialID(text)], model.CredentialDigest(text)
+	if p == nil || subtle.ConstantTimeCompare(p.Digest[:], digest[:]) != 1 || !p.Record.RevokedOrExpired(time.Now().UnixMilli()) {
+		return nil
+	}
+	return p.Record
+}
+
 // TakeUsed returns the IDs of the tokens that have authenticated a request since the last call.
 func (a *Authenticator) TakeUsed() (ids []string) {
 	for id, t := range a.Current().ByID {

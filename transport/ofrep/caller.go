@@ -35,6 +35,8 @@ func (hd *Handler) authenticate(w http.ResponseWriter, r *http.Request, key stri
 	p, err := hd.Auth.Authenticate(r.Header)
 	if err != nil {
 		hd.Auth.Denied(auth.Caller{}, "OFREP", err)
+		hd.Environments.RecordRejectedRequest(
+			clients.Caller{Protocol: clients.OFREP, Token: hd.Auth.EndedToken(r.Header), Address: r.RemoteAddr}, r.Header)
 		if e := (*model.Error)(nil); errors.As(err, &e) && e.Kind == apierror.KindNotReady {
 			hd.unavailable(w, model.Scope{}, key, e)
 			return caller{}, false

@@ -139,9 +139,10 @@ func (f TokenFeed) tokensMessage(caller auth.Caller, environments []string, b *a
 	for _, p := range b.ByID {
 		switch t := p.Record; {
 		case t.Kind == model.TokenTrigger || t.Workload || !t.Everywhere && t.Tenant != caller.Tenant || !coversAny(t, environments):
-		case p.Filter != nil && (t.RevokedAt == 0 || t.Kind == model.TokenServer):
+		case t.RevokedAt > 0 && t.Kind != model.TokenServer && t.Kind != model.TokenEdge: // an edge lists only such callers as rejected
+		case p.Filter != nil:
 			m.ScopedTokens = append(m.ScopedTokens, tokenRecord(t))
-		case t.RevokedAt == 0:
+		default:
 			m.Tokens = append(m.Tokens, tokenRecord(t))
 		}
 	}

@@ -3,11 +3,13 @@ package source
 import (
 	"cmp"
 	"maps"
+	"net/http"
 	"sync"
 	"sync/atomic"
 
 	"github.com/hoistflags/hoist/evaluator"
 	"github.com/hoistflags/hoist/fsm/model"
+	hoistv1 "github.com/hoistflags/hoist/transport/api/hoist/v1"
 	"github.com/hoistflags/hoist/transport/client"
 	"github.com/hoistflags/hoist/transport/internal/clients"
 	"github.com/hoistflags/hoist/transport/internal/usage"
@@ -230,4 +232,26 @@ func (s *ServedEnvironments) Snapshot(p *ServedEnvironment) (*evaluator.Snapshot
 		Revision: max(revision, snapshot.Revision()),
 		AgeMs:    s.Source.Age(p.Scope).Milliseconds(),
 	}
+}
+
+// RecordRejection lists the caller of a rejected request among the clients of an environment. c.Token is its revoked or expired token; if
+// it is nil, nothing is recorded. An empty environment stands for the token's only one.
+func (s *ServedEnvironments) RecordRejection(c clients.Caller, environment string, sent *hoistv1.ClientStatus) {
+	if c.Token == nil {
+		return
+	}
+	if environment == "" && len(c.Token.Environments) == 1 {
+		environment = c.Token.Environments[0]
+	}
+	if !c.Token.Covers(environment) {
+		return
+	}
+	if p := s.Find(model.Scope{Tenant: c.Token.Tenant, Environment: environment}); p != nil {
+		p.Clients.RecordRejection(c, sent)
+	}
+}
+
+// RecordRejectedRequest is RecordRejection for a protocol whose clients send no status.
+func (s *ServedEnvironments) RecordRejectedRequest(c clients.Caller, h http.Header) {
+	s.RecordRejection(c, "", &hoistv1.ClientStatus{Client: &hoistv1.ClientInfo{Application: usage.ChosenName(c.Token, h)}})
 }

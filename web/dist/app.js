@@ -1,1 +1,1 @@
-import"./chunk-ZS44LYV3.js";
+import"./chunk-DSHKU6QG.js";

@@ -174,4 +174,6 @@ const (
 const (
 	FormerSplits     = 13 // a rollout, a schedule or a promotion inherits the users and the attribute of a percentage that has ended
 	MergedPromotions = 13 // a promotion writes the leader's merge of the source's changes with the target's own edits
+
+	DismissedClients = 13 // a revocation can dismiss the clients of its token
 )

@@ -133,6 +133,11 @@ func (c *call) admit(verb string) (err error) {
 			Detail: "authentication required: set the provider's selector to token=hst_… (create a token with `hoist token create`)",
 		}
 	} else if err != nil {
+		rejected := clients.Caller{Protocol: clients.Flagd, Token: c.Auth.EndedToken(c.header), Address: c.address}
+		if verb == fsm.VerbEvaluate {
+			rejected.Protocol = clients.FlagdRPC
+		}
+		c.Environments.RecordRejectedRequest(rejected, c.header)
 		return err
 	}
 	if err := c.caller.Meter(); err != nil {

@@ -74,6 +74,8 @@ func (h *handler) serve(w http.ResponseWriter, r *http.Request) error {
 	}
 	caller, err := h.Auth.Authorize(r.Header, auth.Permission{Verb: route.verb}, "")
 	if err != nil {
+		h.Environments.RecordRejectedRequest(
+			clients.Caller{Protocol: clients.Unleash, Token: h.Auth.EndedToken(r.Header), Address: r.RemoteAddr}, r.Header)
 		return err
 	}
 	if err := caller.Meter(); err != nil {

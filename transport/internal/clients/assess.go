@@ -35,8 +35,15 @@ func newAssessor(s *evaluator.Snapshot, t Target, needed, lastChange uint64) *as
 		unreadable: map[uint32][]string{}, changes: map[uint64]change{}, missedAt: map[uint64]int64{}}
 }
 
-func (a *assessor) assess(s *hoistv1.ClientStatus) Client {
+func (a *assessor) assess(s *hoistv1.ClientStatus, ended endedTokens) Client {
 	c := clientOf(s)
+	if ended.rejects(s) {
+		c.State, c.Reason = Rejected, describeEnd(ended[c.tokenID])
+		if c.Epoch == a.target.Epoch && c.Revision < a.needed {
+			c.Lag = a.lagAfter(c.Revision)
+		}
+		return c
+	}
 	if s.GetCannotConfirm() {
 		c.State, c.Reason = Unconfirmed, c.whyUnconfirmed()
 		if name := a.firstUnreadable(s); name != "" {
@@ -77,7 +84,7 @@ func (a *assessor) assess(s *hoistv1.ClientStatus) Client {
 func keepLaggingBehindEdges(clients []Client) {
 	var edges []*Client
 	for i := range clients {
-		if c := &clients[i]; c.State == Lagging && c.isEdge() {
+		if c := &clients[i]; c.blocksWait() && c.isEdge() {
 			edges = append(edges, c)
 		}
 	}

@@ -12,13 +12,14 @@ import (
 
 // The states of a client, in the order in which clients are listed.
 const (
+	Rejected    = "rejected"    // it calls with a revoked or expired token, and gets no changes
 	Lagging     = "lagging"     // it has not confirmed the revision, or cannot read a definition
 	Silent      = "silent"      // it was not heard from for a minute, and did not exit cleanly
 	Unconfirmed = "unconfirmed" // it does not report revisions
 	Current     = "current"
 )
 
-var states = []string{Lagging, Silent, Unconfirmed, Current}
+var states = []string{Rejected, Lagging, Silent, Unconfirmed, Current}
 
 // Client is one client in the cluster-wide view. Its strings have no control characters, but are otherwise untrusted.
 type Client struct {
@@ -43,6 +44,7 @@ type Client struct {
 	session    string
 	tokenID    string
 	edgeToken  bool
+	reports    bool // it reports revisions
 	unreadable bool // it has the revision, but cannot read a definition
 
 	lostBy    string // set in a placeholder: the server that lost its clients
@@ -63,7 +65,7 @@ func clientOf(s *hoistv1.ClientStatus) Client {
 		Protocol: s.GetProtocol(), SchemaVersion: s.GetForm(), Via: s.GetVia(), Address: s.GetAddress(),
 		TokenName: s.GetTokenName(), Connections: s.GetConnections(), CountsRequests: s.GetCountsRequests(),
 		Epoch: s.GetEpoch(), Revision: s.GetRevision(), Heard: time.Duration(s.GetAgeMs()) * time.Millisecond,
-		session: c.GetSession(), tokenID: s.GetTokenId(), edgeToken: s.GetEdgeToken(),
+		session: c.GetSession(), tokenID: s.GetTokenId(), edgeToken: s.GetEdgeToken(), reports: !s.GetCannotConfirm(),
 	}
 }
 
@@ -104,7 +106,10 @@ func (c Client) Name() string {
 func (c Client) isEdge() bool { return c.SDK == edgeSDK || c.edgeToken }
 
 // reportsRevisions reports whether the client could confirm a write. A placeholder for lost clients cannot.
-func (c Client) reportsRevisions() bool { return c.State != Unconfirmed && c.lostBy == "" }
+func (c Client) reportsRevisions() bool { return c.reports }
+
+// blocksWait reports whether the client is known or presumed to be serving without the target.
+func (c Client) blocksWait() bool { return c.State == Rejected || c.State == Lagging }
 
 // remote reports whether a server or edge evaluates flags for the client.
 func (c Client) remote() bool {

@@ -49,10 +49,13 @@ type Delivery struct {
 	Absent []string       // the servers that TolerateMinority has left out of Partial, each with the reason
 }
 
-// Confirmed reports whether the view is complete, no client is lagging, and a witness has confirmed the target if any could.
+// Confirmed reports whether the view is complete, no client is lagging or rejected, and a witness has confirmed the target if any could.
 func (d Delivery) Confirmed() bool {
-	return len(d.Partial) == 0 && d.Counts[Lagging] == 0 && (d.countWitnesses()[Current] > 0 || !d.hasReportingClients())
+	return len(d.Partial) == 0 && d.countBlockers() == 0 && (d.countWitnesses()[Current] > 0 || !d.hasReportingClients())
 }
+
+// countBlockers returns the number of clients that block a wait. They come first in a sorted list.
+func (d Delivery) countBlockers() int { return d.Counts[Rejected] + d.Counts[Lagging] }
 
 // countWitnesses counts, by state, the clients whose confirmation shows that users get a write. Those are the applications that report
 // revisions. An edge only relays flags to them, so edges count only if no such application is known.
@@ -171,10 +174,9 @@ func (d *Directory) check(ctx context.Context, t Target, request bool) (Delivery
 	t.Waited += time.Since(began)
 	a := newAssessor(snapshot, t, needed, lastChange)
 	for _, s := range v.clients {
-		out.Clients = append(out.Clients, a.assess(s))
+		out.Clients = append(out.Clients, a.assess(s, v.ended))
 	}
 	keepLaggingBehindEdges(out.Clients)
-	d.explainExpiredTokens(t.Scope, out.Clients)
 	out.Clients = append(out.Clients, v.lost...)
 	for _, c := range out.Clients {
 		out.Counts[c.State]++

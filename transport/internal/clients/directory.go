@@ -127,6 +127,7 @@ func (d *Directory) serveQuery(_ context.Context, request []byte) ([]byte, error
 type view struct {
 	clients []*hoistv1.ClientStatus          // without those that have departed
 	servers map[string]*hoistv1.ClientStatus // the position of each server that responded, by name
+	ended   endedTokens
 	partial []string
 	absent  []string // the reasons in partial that concern a server which is down or has just come back
 	lost    []Client // a placeholder for each server whose clients would still be listed as silent, had it not lost them
@@ -143,7 +144,7 @@ func (d *Directory) gather(ctx context.Context, q query) view {
 		defer cancel()
 	}
 	responses, missing := d.cluster.QueryServers(ctx, queryTopic, request)
-	v := view{servers: map[string]*hoistv1.ClientStatus{}}
+	v := view{servers: map[string]*hoistv1.ClientStatus{}, ended: d.findEndedTokens(q.Scope.Tenant)}
 	for _, m := range d.roster.Departed(responses, missing, time.Now().Add(-retention)) {
 		v.lost = append(v.lost, lostClients(m.Name, "the server was removed or replaced", time.Since(m.Seen)))
 	}
@@ -177,7 +178,7 @@ func (d *Directory) gather(ctx context.Context, q query) view {
 			merged[identityOf(s)] = merge(merged[identityOf(s)], s)
 		}
 	}
-	v.clients = d.withoutDeparted(q.Scope, slices.AppendSeq(make([]*hoistv1.ClientStatus, 0, len(merged)), maps.Values(merged)))
+	v.clients = d.withoutDeparted(q.Scope, v.ended, slices.AppendSeq(make([]*hoistv1.ClientStatus, 0, len(merged)), maps.Values(merged)))
 	v.partial, v.hasMajority = append(v.partial, v.absent...), 2*len(v.absent) < len(responses)+len(missing)
 	slices.Sort(v.partial)
 	return v

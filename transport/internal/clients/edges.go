@@ -10,7 +10,7 @@ import (
 )
 
 // An edge keeps serving without its upstream. One that disappears without a closing report is therefore presumed to be serving, until it
-// is replaced or dismissed, or edgeRetention has passed.
+// is replaced or retired, or edgeRetention has passed.
 
 // presumedServing returns the end of the reason of a lagging edge that has no stream.
 func presumedServing(s *hoistv1.ClientStatus) string {
@@ -49,9 +49,9 @@ func (e *Environment) lifetimeOf(s *hoistv1.ClientStatus) (lifetime, bool) {
 	return lifetime{}, false
 }
 
-// withoutDeparted removes the clients that have exited, and the edges that were replaced or dismissed. The clients behind such an edge
-// stay, because they keep serving their flags without it.
-func (d *Directory) withoutDeparted(scope model.Scope, all []*hoistv1.ClientStatus) []*hoistv1.ClientStatus {
+// withoutDeparted removes the clients that have exited or were dismissed, and the edges that were replaced or retired. The clients behind
+// such an edge stay, because they keep serving their flags without it.
+func (d *Directory) withoutDeparted(scope model.Scope, ended endedTokens, all []*hoistv1.ClientStatus) []*hoistv1.ClientStatus {
 	var edges []*hoistv1.ClientStatus
 	for _, s := range all {
 		if isReportingEdge(s) {
@@ -67,14 +67,14 @@ func (d *Directory) withoutDeparted(scope model.Scope, all []*hoistv1.ClientStat
 		if tokens == nil {
 			tokens = d.indexTokens(scope)
 		}
-		departed[s] = isDismissed(s, tokens) || d.registry.Environment(scope).isReplaced(s, edges)
+		departed[s] = isRetired(s, tokens) && !ended.rejects(s) || d.registry.Environment(scope).isReplaced(s, edges)
 	}
-	return slices.DeleteFunc(all, func(s *hoistv1.ClientStatus) bool { return s.GetClosing() || departed[s] })
+	return slices.DeleteFunc(all, func(s *hoistv1.ClientStatus) bool { return s.GetClosing() || departed[s] || ended.dismisses(s) })
 }
 
-// isDismissed reports whether every token that the status of an edge can refer to is revoked. Expiry does not count, because it is not an
+// isRetired reports whether every token that the status of an edge can refer to is revoked. Expiry does not count, because it is not an
 // operator's decision.
-func isDismissed(s *hoistv1.ClientStatus, tokens tokenIndex) (revoked bool) {
+func isRetired(s *hoistv1.ClientStatus, tokens tokenIndex) (revoked bool) {
 	lastSeen := time.Now().UnixMilli() - s.GetAgeMs()
 	for _, t := range tokens[tokenRefOf(s)] {
 		if (t.Kind == model.TokenEdge) != s.GetEdgeToken() || t.CreatedAt > lastSeen {

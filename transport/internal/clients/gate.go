@@ -29,10 +29,10 @@ func (d *Directory) AwaitFlag(ctx context.Context, scope model.Scope, flag strin
 		return false, "the list of clients is partial: " + strings.Join(got.Partial, "; ")
 	case got.Confirmed():
 		return true, fmt.Sprintf("served by %d of %d clients", got.Counts[Current], len(got.Clients))
-	case got.Counts[Lagging] == 0:
+	case got.countBlockers() == 0:
 		return false, got.withAbsent("no application has confirmed the change, because all are silent")
 	}
-	return false, got.withAbsent("lagging: " + namesOf(got.Clients[:got.Counts[Lagging]]))
+	return false, got.withAbsent("lagging: " + namesOf(got.Clients[:got.countBlockers()]))
 }
 
 // namesOf names the first of some clients.
@@ -40,7 +40,7 @@ func namesOf(clients []Client) string {
 	var names []string
 	for _, c := range clients {
 		name := c.Name()
-		if c.unreadable {
+		if c.unreadable || c.State == Rejected {
 			name += " (" + c.Reason + ")"
 		}
 		names = append(names, name)
@@ -77,7 +77,7 @@ func (d *Directory) DescribeLag(ctx context.Context, scope model.Scope, revision
 		AwaitConnected:   true,
 		TolerateMinority: true,
 	}, guardWait)
-	lagging := got.Clients[:got.Counts[Lagging]]
+	lagging := got.Clients[:got.countBlockers()]
 	edges := slices.DeleteFunc(slices.Clone(lagging), func(c Client) bool { return c.SDK != edgeSDK || c.unreadable })
 	switch witnesses := got.countWitnesses(); {
 	case err != nil || !got.hasReportingClients():
@@ -86,7 +86,7 @@ func (d *Directory) DescribeLag(ctx context.Context, scope model.Scope, revision
 		return got.withAbsent("not confirmed by edge " + namesOf(edges)), nil
 	case len(got.Partial) > 0:
 		return withoutCountdown("the list of clients is partial: " + strings.Join(got.Partial, "; ")), nil
-	case witnesses[Current] >= max(witnesses[Lagging], 1):
+	case witnesses[Current] >= max(witnesses[Rejected]+witnesses[Lagging], 1):
 		return "", nil
 	case len(lagging) == 0:
 		return got.withAbsent("no application has confirmed it, because all are silent"), nil

@@ -22,7 +22,7 @@ const (
 var (
 	clientsDesc = prometheus.NewDesc(
 		"hoist_clients",
-		"Clients of an environment in the whole cluster, by state: current, lagging, silent or unconfirmed. Every server with clients reports the same value, so aggregate with max.",
+		"Clients of an environment in the whole cluster, by state: current, lagging, rejected, silent or unconfirmed. Every server with clients reports the same value, so aggregate with max.",
 		[]string{"tenant", "environment", "state"},
 		nil,
 	)

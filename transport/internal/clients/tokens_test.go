@@ -35,14 +35,14 @@ func TestCountingApplications_IgnoresExitsThatAParentReports(t *testing.T) {
 	})
 }
 
-func TestIsDismissed_IgnoresNamesakesIfTheStatusHasTheID(t *testing.T) {
+func TestIsRetired_IgnoresNamesakesIfTheStatusHasTheID(t *testing.T) {
 	grant := model.Grant{Kind: model.TokenEdge, Name: "edge"}
 	d := &Directory{tokens: func(string) []*fsm.Token {
 		return []*fsm.Token{{ID: "revoked", Grant: grant, RevokedAt: 1}, {ID: "valid", Grant: grant}}
 	}}
 	for id, want := range map[string]bool{"revoked": true, "valid": false, "": false} {
 		status := &hoistv1.ClientStatus{TokenId: id, TokenName: "edge", EdgeToken: true}
-		require.Equal(t, want, isDismissed(status, d.indexTokens(model.Scope{})), "ID %q", id)
+		require.Equal(t, want, isRetired(status, d.indexTokens(model.Scope{})), "ID %q", id)
 	}
 }
 

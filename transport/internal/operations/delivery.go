@@ -131,7 +131,8 @@ func assessProxies(env *fsm.Environment, r *hoistv1.WaitForDeliveryRequest) (cur
 
 func clientCountsMessage(d clients.Delivery) *hoistv1.ClientCounts {
 	return &hoistv1.ClientCounts{Current: uint32(d.Counts[clients.Current]), Lagging: uint32(d.Counts[clients.Lagging]),
-		Silent: uint32(d.Counts[clients.Silent]), Unconfirmed: uint32(d.Counts[clients.Unconfirmed])}
+		Silent: uint32(d.Counts[clients.Silent]), Unconfirmed: uint32(d.Counts[clients.Unconfirmed]),
+		Rejected: uint32(d.Counts[clients.Rejected])}
 }
 
 func clientMessage(c clients.Client) *hoistv1.Client {

@@ -70,13 +70,17 @@ func (tokens Tokens) Create(ctx context.Context, req Request, r *hoistv1.CreateT
 
 // Revoke revokes a token. Its open streams end within seconds, on servers and edges.
 func (tokens Tokens) Revoke(ctx context.Context, req Request, r *hoistv1.RevokeTokenRequest) (*hoistv1.RevokeTokenResponse, error) {
-	receipt, err := tokens.write(ctx, req, fixedCommand(fsm.RevokeToken{Tenant: req.Caller.Tenant, ID: r.GetId(), Reason: r.GetReason()}))
+	receipt, err := tokens.write(ctx, req, fixedCommand(
+		fsm.RevokeToken{Tenant: req.Caller.Tenant, ID: r.GetId(), Reason: r.GetReason(), DismissClients: r.GetDismissClients()}))
 	if err != nil {
 		return nil, err
 	}
 	out := &hoistv1.RevokeTokenResponse{Receipt: receipt}
 	if t, ok := tokens.store.State().Token(r.GetId()); ok {
 		out.Token = tokenAfter(t, receipt)
+		if req.Caller.IsOperator() || tokens.auth.NoAuth { // an application that revokes its own token may not list clients
+			addWarnings(receipt, tokens.checker.OfRevocation(ctx, tokens.store.State(), t)...)
+		}
 	}
 	return out, nil
 }

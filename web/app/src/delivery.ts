@@ -7,12 +7,12 @@ export interface DeliverySummary {
   headline: string;
   /** The number of clients that report revisions. */
   reporting: number;
-  /** The first of the clients that lag or are silent. */
+  /** The first of the clients that are rejected, lag or are silent. */
   behind: ClientJson[];
 }
 
-export const totalClients = ({ current = 0, lagging = 0, silent = 0, unconfirmed = 0 }: ClientCountsJson = {}): number =>
-  current + lagging + silent + unconfirmed;
+export const totalClients = ({ current = 0, rejected = 0, lagging = 0, silent = 0, unconfirmed = 0 }: ClientCountsJson = {}): number =>
+  current + rejected + lagging + silent + unconfirmed;
 
 /** isPlaceholder reports whether an entry stands for the clients that a restarted server may have had. */
 const isPlaceholder = (c: ClientJson): boolean => c.state === "silent" && !c.protocol && !c.instance;

@@ -172,6 +172,14 @@ func IsPlaceholder(c *hoistv1.Client) bool {
 	return c.GetState() == "silent" && c.GetProtocol() == "" && c.GetVia() == ""
 }
 
+// CountClients returns the number of clients in all states, including placeholders.
+func CountClients(counts *hoistv1.ClientCounts) uint32 {
+	return counts.GetCurrent() + counts.GetRejected() + counts.GetLagging() + counts.GetSilent() + counts.GetUnconfirmed()
+}
+
+// RejectedAdvice is the remedy for rejected clients.
+const RejectedAdvice = "give each rejected client a new token, or stop it; if it is not yours: hoist token revoke ID --dismiss-clients"
+
 // CountPlaceholders returns the number of placeholders in a list of clients.
 func CountPlaceholders(clients []*hoistv1.Client) (count uint32) {
 	for _, c := range clients {
@@ -216,7 +224,7 @@ func describeConfirmation(got *hoistv1.WaitForDeliveryResponse, environment, lis
 // summarizeDelivery returns how many of the known clients serve a write.
 func summarizeDelivery(got *hoistv1.WaitForDeliveryResponse, environment string) string {
 	counts := got.GetCounts()
-	total := counts.GetCurrent() + counts.GetLagging() + counts.GetSilent() + counts.GetUnconfirmed() - CountPlaceholders(got.GetClients())
+	total := CountClients(counts) - CountPlaceholders(got.GetClients())
 	switch total {
 	case 0:
 		return "no client of " + environment + " is known"
@@ -235,7 +243,10 @@ func describeDelivery(got *hoistv1.WaitForDeliveryResponse, environment string) 
 	for _, group := range []struct {
 		state string
 		count uint32
-	}{{"lagging", counts.GetLagging()}, {"silent", counts.GetSilent()}, {"unconfirmed", counts.GetUnconfirmed()}} {
+	}{
+		{"rejected", counts.GetRejected()}, {"lagging", counts.GetLagging()},
+		{"silent", counts.GetSilent()}, {"unconfirmed", counts.GetUnconfirmed()},
+	} {
 		var named uint32
 		for _, c := range got.GetClients() {
 			if c.GetState() == group.state && named < maxNamedClients {
@@ -247,7 +258,9 @@ func describeDelivery(got *hoistv1.WaitForDeliveryResponse, environment string) 
 			lines = append(lines, fmt.Sprintf("%s: %d more", group.state, group.count-named))
 		}
 	}
-	if counts.GetSilent() > 0 && counts.GetLagging() == 0 && len(got.GetPartial()) == 0 {
+	if counts.GetRejected() > 0 {
+		lines = append(lines, RejectedAdvice)
+	} else if counts.GetSilent() > 0 && counts.GetLagging() == 0 && len(got.GetPartial()) == 0 {
 		lines = append(lines, "at least one client must confirm, not only edges; a silent client is forgotten 10m after its last report")
 	}
 	return lines

@@ -27,7 +27,8 @@ type Client struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// For display: the application and instance, or else what is known of the client.
 	Name string `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
-	// current, lagging, silent (no report for 60 s, and no clean exit) or unconfirmed (it does not report revisions).
+	// current, lagging, rejected (it calls with a revoked or expired token), silent (no report for 60 s, and no clean exit) or unconfirmed
+	// (it does not report revisions).
 	State string `protobuf:"bytes,2,opt,name=state,proto3" json:"state,omitempty"`
 	// Why the state is not current.
 	Reason             string `protobuf:"bytes,3,opt,name=reason,proto3" json:"reason,omitempty"`
@@ -231,6 +232,7 @@ type ClientCounts struct {
 	Lagging       uint32                 `protobuf:"varint,2,opt,name=lagging,proto3" json:"lagging,omitempty"`
 	Silent        uint32                 `protobuf:"varint,3,opt,name=silent,proto3" json:"silent,omitempty"`
 	Unconfirmed   uint32                 `protobuf:"varint,4,opt,name=unconfirmed,proto3" json:"unconfirmed,omitempty"`
+	Rejected      uint32                 `protobuf:"varint,5,opt,name=rejected,proto3" json:"rejected,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -293,6 +295,13 @@ func (x *ClientCounts) GetUnconfirmed() uint32 {
 	return 0
 }
 
+func (x *ClientCounts) GetRejected() uint32 {
+	if x != nil {
+		return x.Rejected
+	}
+	return 0
+}
+
 type ListClientsRequest struct {
 	state       protoimpl.MessageState `protogen:"open.v1"`
 	Environment string                 `protobuf:"bytes,1,opt,name=environment,proto3" json:"environment,omitempty"`
@@ -348,7 +357,7 @@ func (x *ListClientsRequest) GetLimit() uint32 {
 
 type ListClientsResponse struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// Lagging clients first, then silent, unconfirmed and current ones.
+	// Rejected clients first, then lagging, silent, unconfirmed and current ones.
 	Clients []*Client     `protobuf:"bytes,1,rep,name=clients,proto3" json:"clients,omitempty"`
 	Counts  *ClientCounts `protobuf:"bytes,2,opt,name=counts,proto3" json:"counts,omitempty"`
 	// Why clients may be missing or a server may serve old results. Empty if the view is complete.
@@ -507,9 +516,9 @@ func (x *WaitForDeliveryRequest) GetWaitedMs() uint32 {
 
 type WaitForDeliveryResponse struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// The view is complete, no client is lagging, and at least one client has confirmed the revision if any reports revisions. If an
-	// application reports revisions, that client must be an application and not an edge. An edge that disconnected without closing counts
-	// as lagging. This says nothing about other silent clients, unconfirmed clients, browsers, or clients that never connected.
+	// The view is complete, no client is lagging or rejected, and at least one client has confirmed the revision if any reports revisions.
+	// If an application reports revisions, that client must be an application and not an edge. An edge that disconnected without closing
+	// counts as lagging. This says nothing about other silent clients, unconfirmed clients, browsers, or clients that never connected.
 	Confirmed bool `protobuf:"varint,1,opt,name=confirmed,proto3" json:"confirmed,omitempty"`
 	// `current` counts the clients that have applied the revision.
 	Counts *ClientCounts `protobuf:"bytes,2,opt,name=counts,proto3" json:"counts,omitempty"`
@@ -614,12 +623,13 @@ const file_hoist_v1_delivery_proto_rawDesc = "" +
 	"\brevision\x18\x10 \x01(\x04R\brevision\x12\x15\n" +
 	"\x06lag_ms\x18\x11 \x01(\x03R\x05lagMs\x12\x19\n" +
 	"\bheard_ms\x18\x12 \x01(\x03R\aheardMs\x12'\n" +
-	"\x0fcounts_requests\x18\x13 \x01(\bR\x0ecountsRequests\"|\n" +
+	"\x0fcounts_requests\x18\x13 \x01(\bR\x0ecountsRequests\"\x98\x01\n" +
 	"\fClientCounts\x12\x18\n" +
 	"\acurrent\x18\x01 \x01(\rR\acurrent\x12\x18\n" +
 	"\alagging\x18\x02 \x01(\rR\alagging\x12\x16\n" +
 	"\x06silent\x18\x03 \x01(\rR\x06silent\x12 \n" +
-	"\vunconfirmed\x18\x04 \x01(\rR\vunconfirmed\"L\n" +
+	"\vunconfirmed\x18\x04 \x01(\rR\vunconfirmed\x12\x1a\n" +
+	"\brejected\x18\x05 \x01(\rR\brejected\"L\n" +
 	"\x12ListClientsRequest\x12 \n" +
 	"\venvironment\x18\x01 \x01(\tR\venvironment\x12\x14\n" +
 	"\x05limit\x18\x02 \x01(\rR\x05limit\"\xbb\x01\n" +

@@ -1079,12 +1079,14 @@ func (x *ListTokensResponse) GetPosition() *Position {
 }
 
 type RevokeTokenRequest struct {
-	state         protoimpl.MessageState `protogen:"open.v1"`
-	Id            string                 `protobuf:"bytes,1,opt,name=id,proto3" json:"id,omitempty"`
-	Reason        string                 `protobuf:"bytes,2,opt,name=reason,proto3" json:"reason,omitempty"`
-	Write         *WriteOptions          `protobuf:"bytes,15,opt,name=write,proto3" json:"write,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	state  protoimpl.MessageState `protogen:"open.v1"`
+	Id     string                 `protobuf:"bytes,1,opt,name=id,proto3" json:"id,omitempty"`
+	Reason string                 `protobuf:"bytes,2,opt,name=reason,proto3" json:"reason,omitempty"`
+	// Stop listing the clients that call with the token, so that they cannot fail waits for delivery. The token may already be revoked.
+	DismissClients bool          `protobuf:"varint,3,opt,name=dismiss_clients,json=dismissClients,proto3" json:"dismiss_clients,omitempty"`
+	Write          *WriteOptions `protobuf:"bytes,15,opt,name=write,proto3" json:"write,omitempty"`
+	unknownFields  protoimpl.UnknownFields
+	sizeCache      protoimpl.SizeCache
 }
 
 func (x *RevokeTokenRequest) Reset() {
@@ -1129,6 +1131,13 @@ func (x *RevokeTokenRequest) GetReason() string {
 		return x.Reason
 	}
 	return ""
+}
+
+func (x *RevokeTokenRequest) GetDismissClients() bool {
+	if x != nil {
+		return x.DismissClients
+	}
+	return false
 }
 
 func (x *RevokeTokenRequest) GetWrite() *WriteOptions {
@@ -1557,10 +1566,11 @@ const file_hoist_v1_token_proto_rawDesc = "" +
 	"\x12ListTokensResponse\x12'\n" +
 	"\x06tokens\x18\x01 \x03(\v2\x0f.hoist.v1.TokenR\x06tokens\x12'\n" +
 	"\x0fmissing_servers\x18\x02 \x03(\tR\x0emissingServers\x12.\n" +
-	"\bposition\x18\x0f \x01(\v2\x12.hoist.v1.PositionR\bposition\"j\n" +
+	"\bposition\x18\x0f \x01(\v2\x12.hoist.v1.PositionR\bposition\"\x93\x01\n" +
 	"\x12RevokeTokenRequest\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12\x16\n" +
-	"\x06reason\x18\x02 \x01(\tR\x06reason\x12,\n" +
+	"\x06reason\x18\x02 \x01(\tR\x06reason\x12'\n" +
+	"\x0fdismiss_clients\x18\x03 \x01(\bR\x0edismissClients\x12,\n" +
 	"\x05write\x18\x0f \x01(\v2\x16.hoist.v1.WriteOptionsR\x05write\"i\n" +
 	"\x13RevokeTokenResponse\x12%\n" +
 	"\x05token\x18\x01 \x01(\v2\x0f.hoist.v1.TokenR\x05token\x12+\n" +

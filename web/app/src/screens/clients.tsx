@@ -2,7 +2,7 @@
 import { useState } from "preact/hooks";
 import { href, navigate, query, screen } from "../address";
 import { api } from "../api";
-import type { ClientJson, ListClientsResponseJson } from "../api/hoist/v1/delivery_pb";
+import type { ClientCountsJson, ClientJson, ListClientsResponseJson } from "../api/hoist/v1/delivery_pb";
 import { totalClients } from "../delivery";
 import { counted } from "../format";
 import { Ago, formatSpan, Icon, type IconName } from "../parts/basics";
@@ -13,7 +13,14 @@ import { usePolled } from "../polled";
 import { currentEnv } from "../store";
 import { Gaps } from "./usage-gaps";
 
-const states: { name: "current" | "lagging" | "silent" | "unconfirmed"; label: string; icon: IconName; badge: string; about: string }[] = [
+const states: { name: keyof ClientCountsJson; label: string; icon: IconName; badge: string; about: string }[] = [
+  {
+    name: "rejected",
+    label: "Rejected",
+    icon: "warn",
+    badge: "badge harm",
+    about: "Calls with a revoked or expired token, and gets no kills.",
+  },
   {
     name: "lagging",
     label: "Lagging",

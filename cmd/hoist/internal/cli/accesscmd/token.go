@@ -280,15 +280,20 @@ func tokenID(text string) string {
 func tokenRevokeCommand(a *command.App) *cobra.Command {
 	var w *command.Writing
 	var reason string
+	var dismissClients bool
 	c := &cobra.Command{
 		Use: "revoke ID", Short: "Permanently revoke a token; its open streams end within seconds",
+		Long: `Permanently revoke a token, and name the clients that use it. Its open streams end within seconds.
+
+An application or edge with a revoked token keeps serving its last flags, and gets no kills. While it keeps calling, hoist clients lists it
+as rejected, and --wait-for clients fails. If the callers are not yours, repeat the command with --dismiss-clients.`,
 		Example: `  hoist token revoke checkout-service --reason "leaked"`, Args: command.Takes("ID"),
 		RunE: a.Connected(func(ctx context.Context, n *remote.Node, args []string) error {
 			id := tokenID(args[0])
 			err := awaitOwnRevocation(ctx, a, n, w, id, func() error {
 				return command.Write(ctx, a, n, w, "token "+id+" revoked",
 					func(ctx context.Context, o *hoistv1.WriteOptions) (*hoistv1.RevokeTokenResponse, error) {
-						return n.Tokens.Revoke(ctx, &hoistv1.RevokeTokenRequest{Id: id, Reason: reason, Write: o})
+						return n.Tokens.Revoke(ctx, &hoistv1.RevokeTokenRequest{Id: id, Reason: reason, DismissClients: dismissClients, Write: o})
 					})
 			})
 			if problems := client.Info(err).GetProblems(); len(problems) == 1 && problems[0].GetField() == "/id" {
@@ -298,6 +303,7 @@ func tokenRevokeCommand(a *command.App) *cobra.Command {
 		}),
 	}
 	c.Flags().StringVar(&reason, "reason", "", "reason, recorded with the token and in the audit log")
+	c.Flags().BoolVar(&dismissClients, "dismiss-clients", false, "stop listing the token's callers as clients, so that they cannot fail waits")
 	c, w = a.ChangingAnywhere(c, fsm.RevokeToken{})
 	return c
 }

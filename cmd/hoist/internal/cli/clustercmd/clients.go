@@ -33,8 +33,8 @@ func Clients(a *command.App) *cobra.Command {
 		Long: `List the clients that any server or edge has heard from. SDKs and edges get one second to confirm the environment's last change.
 
 A client is current if it serves that change, lagging if it does not or cannot read a flag, and silent if it has not reported for 60 s without
-exiting cleanly. Clients that do not report revisions are unconfirmed: SDKs with reporting off, and clients of OFREP, flagd and Unleash.
-Browsers and clients that never connected cannot be listed.
+exiting cleanly. It is rejected while it calls with a revoked or expired token. Clients that do not report revisions are unconfirmed: SDKs
+with reporting off, and clients of OFREP, flagd and Unleash. Browsers and clients that never connected cannot be listed.
 
 An edge that disappears without exiting cleanly is presumed to be serving. It lags until it reconnects or restarts, its token is revoked, or
 30 minutes have passed.`,
@@ -64,7 +64,10 @@ An edge that disappears without exiting cleanly is presumed to be serving. It la
 				a.Notef("%s: %d current, %d lagging, %d silent, %d unconfirmed", n.Environment, counts.GetCurrent(),
 					counts.GetLagging(), counts.GetSilent()-command.CountPlaceholders(response.GetClients()), counts.GetUnconfirmed())
 			}
-			total := counts.GetCurrent() + counts.GetLagging() + counts.GetSilent() + counts.GetUnconfirmed()
+			if counts.GetRejected() > 0 {
+				a.Notef("warning: %d rejected, which get no kills; %s", counts.GetRejected(), command.RejectedAdvice)
+			}
+			total := command.CountClients(counts)
 			if int(total) > len(response.GetClients()) {
 				a.Notef("%d of %d clients are shown; raise --limit for more", len(response.GetClients()), total)
 			}
@@ -127,8 +130,8 @@ func roundedMillis(ms int64) string {
 // maxDoctorClients is how many clients of an environment the doctor names.
 const maxDoctorClients = 5
 
-// checkClients reports the clients of an environment that lag or are silent. It returns the reasons why clients may be missing from the
-// list, which usually apply to all environments.
+// checkClients reports the clients of an environment that are rejected, lag or are silent. It returns the reasons why clients may be
+// missing from the list, which usually apply to all environments.
 func (d *diagnosis) checkClients(ctx context.Context, n *remote.Node, environment string) (gaps []string) {
 	response, err := n.Delivery.ListClients(ctx, &hoistv1.ListClientsRequest{Environment: environment, Limit: maxDoctorClients})
 	if err != nil {
@@ -143,7 +146,12 @@ func (d *diagnosis) checkClients(ctx context.Context, n *remote.Node, environmen
 func (d *diagnosis) assessClients(environment string, list *hoistv1.ListClientsResponse) (gaps []string) {
 	counts := list.GetCounts()
 	severity, names, silent := cluster.SeverityWarning, []string{}, counts.GetSilent()
-	for _, c := range list.GetClients()[:min(int(counts.GetLagging()+silent), len(list.GetClients()))] {
+	var rejected []string
+	for _, c := range list.GetClients()[:min(int(counts.GetRejected()+counts.GetLagging()+silent), len(list.GetClients()))] {
+		if c.GetState() == "rejected" {
+			rejected = append(rejected, command.DescribeClient(c))
+			continue
+		}
 		if command.IsPlaceholder(c) {
 			gaps, silent = append(gaps, c.GetName()+": "+c.GetReason()), silent-1
 			continue
@@ -158,6 +166,9 @@ func (d *diagnosis) assessClients(environment string, list *hoistv1.ListClientsR
 		gaps = append(gaps, list.GetPartial()...)
 	}
 	switch {
+	case len(rejected) > 0:
+		d.add(cluster.SeverityProblem, command.RejectedAdvice, "clients of %s: %d rejected, which get no kills, %d lagging and %d silent: %s",
+			environment, counts.GetRejected(), counts.GetLagging(), silent, strings.Join(append(rejected, names...), "; "))
 	case counts.GetLagging()+silent > 0:
 		d.add(severity, "check their processes and their network; hoist clients -e "+environment+" lists all",
 			"clients of %s: %d lagging and %d silent, so a kill may not reach them: %s",

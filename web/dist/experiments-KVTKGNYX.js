@@ -1,1 +1,0 @@
-import{b as o,c as r}from"./chunk-JDM2SPQH.js";import"./chunk-2I3NOU7T.js";import"./chunk-CPVDZNOK.js";import"./chunk-RMIOTQYD.js";import"./chunk-EU5CZSC4.js";import"./chunk-Q5TLCTM3.js";import"./chunk-QVRXBRJT.js";import"./chunk-ADWCTLNU.js";import"./chunk-UQVJ3SMB.js";import"./chunk-JTE24JXB.js";import"./chunk-ZS44LYV3.js";export{r as Experiments,o as useExperiments};

@@ -1,1 +1,0 @@
-import{a as o,b as r}from"./chunk-5MI22HHD.js";import"./chunk-GS3ZOOSQ.js";import"./chunk-QVRXBRJT.js";import"./chunk-42YAGHTZ.js";import"./chunk-L56N76Y6.js";import"./chunk-ADWCTLNU.js";import"./chunk-UQVJ3SMB.js";import"./chunk-JTE24JXB.js";import"./chunk-ZS44LYV3.js";export{r as ReviewActions,o as confirmCancel};

@@ -1,1 +1,0 @@
-import{a as o,b as r,c as m}from"./chunk-42YAGHTZ.js";import"./chunk-L56N76Y6.js";import"./chunk-ADWCTLNU.js";import"./chunk-UQVJ3SMB.js";import"./chunk-JTE24JXB.js";import"./chunk-ZS44LYV3.js";export{o as editActions,r as editAlternative,m as unblockActions};

@@ -293,7 +293,8 @@ as rejected, and --wait-for clients fails. If the callers are not yours, repeat 
 			err := awaitOwnRevocation(ctx, a, n, w, id, func() error {
 				return command.Write(ctx, a, n, w, "token "+id+" revoked",
 					func(ctx context.Context, o *hoistv1.WriteOptions) (*hoistv1.RevokeTokenResponse, error) {
-						return n.Tokens.Revoke(ctx, &hoistv1.RevokeTokenRequest{Id: id, Reason: reason, DismissClients: dismissClients, Write: o})
+						return n.Tokens.Revoke(ctx,
+							&hoistv1.RevokeTokenRequest{Id: id, Reason: reason, DismissClients: dismissClients, Write: o})
 					})
 			})
 			if problems := client.Info(err).GetProblems(); len(problems) == 1 && problems[0].GetField() == "/id" {
@@ -303,7 +304,8 @@ as rejected, and --wait-for clients fails. If the callers are not yours, repeat 
 		}),
 	}
 	c.Flags().StringVar(&reason, "reason", "", "reason, recorded with the token and in the audit log")
-	c.Flags().BoolVar(&dismissClients, "dismiss-clients", false, "stop listing the token's callers as clients, so that they cannot fail waits")
+	c.Flags().BoolVar(&dismissClients, "dismiss-clients", false,
+		"stop listing the token's callers as clients, so that they cannot fail waits")
 	c, w = a.ChangingAnywhere(c, fsm.RevokeToken{})
 	return c
 }

@@ -167,7 +167,8 @@ func (d *diagnosis) assessClients(environment string, list *hoistv1.ListClientsR
 	}
 	switch {
 	case len(rejected) > 0:
-		d.add(cluster.SeverityProblem, command.RejectedAdvice, "clients of %s: %d rejected, which get no kills, %d lagging and %d silent: %s",
+		d.add(cluster.SeverityProblem, command.RejectedAdvice,
+			"clients of %s: %d rejected, which get no kills, %d lagging and %d silent: %s",
 			environment, counts.GetRejected(), counts.GetLagging(), silent, strings.Join(append(rejected, names...), "; "))
 	case counts.GetLagging()+silent > 0:
 		d.add(severity, "check their processes and their network; hoist clients -e "+environment+" lists all",

@@ -3,6 +3,7 @@ package rollout_test
 import (
 	"encoding/json"
 	"fmt"
+	"strings"
 	"testing"
 	"time"
 
@@ -100,7 +101,8 @@ func TestGuardedRollout_StatesMissingUsers(t *testing.T) {
 		r := s.sendUsersPerSecondWithErrorRates(id, 2, nil, 10*time.Minute)
 		var counted, missing int
 		status := sentence.Rollout(r, sentence.Hindrances{})
-		_, err := fmt.Sscanf(status, "errors has %d users, and needs about %d more.", &counted, &missing)
+		_, err := fmt.Sscanf(strings.ReplaceAll(status, ",", ""), "errors has %d users and needs about %d more.",
+			&counted, &missing)
 		require.NoError(t, err, status)
 
 		for s.rollout(id).Weight == r.Weight {

@@ -199,13 +199,13 @@ func (e *fastEvaluation) encodeResponse(j *fastJob, r *http.Request, caller auth
 	case grpcProto:
 		j.out = wire.AppendEvaluateProto(append(j.out[:0], make([]byte, grpcPrefix)...), flag, &result, at)
 		binary.BigEndian.PutUint32(j.out[1:], uint32(len(j.out)-grpcPrefix))
-		compressed = len(j.out) >= compressFrom && grpcAcceptsGzip(r)
+		compressed = len(j.out) >= limit.CompressFrom && grpcAcceptsGzip(r)
 	case connectJSON:
 		j.out = wire.AppendEvaluateJSON(j.out[:0], flag, &result, at)
-		compressed = len(j.out) >= compressFrom && len(r.Header["Accept-Encoding"]) > 0
+		compressed = len(j.out) >= limit.CompressFrom && len(r.Header["Accept-Encoding"]) > 0
 	case connectProto:
 		j.out = wire.AppendEvaluateProto(j.out[:0], flag, &result, at)
-		compressed = len(j.out) >= compressFrom && len(r.Header["Accept-Encoding"]) > 0
+		compressed = len(j.out) >= limit.CompressFrom && len(r.Header["Accept-Encoding"]) > 0
 	}
 	// Charge the rate limit last. The fallback handler charges it too, and one evaluation must not count twice.
 	if compressed || caller.Meter() != nil {

@@ -150,10 +150,6 @@ func (s *Server) mountSharedRoutes(d *routeTable, names []string) {
 	d.mountPublic("GET /metrics", promhttp.HandlerFor(s.cfg.Registry, promhttp.HandlerOpts{Registry: nil}))
 }
 
-// compressFrom is the minimum size, in bytes, of a response that is compressed. The receipt of an ordinary write is smaller, because
-// compressing it takes CPU time from the delivery of that write to subscribers.
-const compressFrom = 4 << 10
-
 // handlerOptions returns the options of every Connect handler.
 func (s *Server) handlerOptions() []connect.HandlerOption {
 	return []connect.HandlerOption{
@@ -168,7 +164,7 @@ func (s *Server) handlerOptions() []connect.HandlerOption {
 // compression enables gzip, with a limit on the decompressed size of requests.
 func compression() connect.HandlerOption {
 	return connect.WithHandlerOptions(
-		connect.WithCompressMinBytes(compressFrom),
+		connect.WithCompressMinBytes(limit.CompressFrom),
 		connect.WithCompression("gzip", func() connect.Decompressor { return new(limit.Gunzip) }, func() connect.Compressor {
 			return gzip.NewWriter(io.Discard)
 		}),

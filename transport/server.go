@@ -261,7 +261,7 @@ func newServer(cfg Config, from source.Source, k auth.TokenSource) (*Server, err
 	})
 	s.ofrep = ofrep.New(
 		ofrep.Config{Auth: s.auth, Environments: s.environments, Streams: s.streams, Meters: s.meters, Prefix: cfg.PublicPrefix,
-			NotFound: s.notFound, Logger: cfg.Logger, PeerMayLag: s.peerMayLag, Evictor: newEvictor(from)},
+			NotFound: s.notFound, Logger: cfg.Logger, PeerMayLag: s.peerMayLag, Evictor: newEvictor(from), Memory: cfg.Memory},
 	)
 	s.decision = &decision.Handler{Auth: s.auth, Environments: s.environments, Fail: s.writeProblem}
 	s.bridges = s.newBridges()

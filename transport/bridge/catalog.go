@@ -57,6 +57,9 @@ type Document struct {
 	leftOut  map[string]string
 }
 
+// Cost returns the memory for sending the document to one client.
+func (d *Document) Cost() limit.Cost { return limit.CostOf(len(d.Text), 0) }
+
 // Omits reports whether a flag is left out of the document.
 func (d *Document) Omits(key string) bool { return d.leftOut[key] != "" }
 

@@ -29,6 +29,8 @@ type Writer struct {
 	// Heartbeat specifies that a stream writes every few seconds. Its deadline then stays set between writes, which is cheaper.
 	Heartbeat bool
 	stream    bool
+	// Response, if not nil, is told when sending begins.
+	Response *Response
 }
 
 // WithDeadlines wraps a request and its response with deadlines that advance as the client makes progress. It does not modify r.
@@ -75,6 +77,7 @@ func (w *Writer) WriteHeader(status int) {
 
 // Write writes b in parts, renewing the deadline for each.
 func (w *Writer) Write(b []byte) (written int, err error) {
+	w.Response.BeginSending()
 	for first := true; err == nil && (first || len(b) > 0); first = false {
 		part := b[:min(len(b), writePart)]
 		w.extend()

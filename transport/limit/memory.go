@@ -27,6 +27,8 @@ type Memory struct {
 	budget int64                  // total budget in bytes; 0: no limit
 	held   func(exact bool) int64 // measures the memory in use
 
+	responses *responsePools // nil: no limit
+
 	mu      sync.Mutex
 	claimed int64 // bytes reserved by all requests
 	base    int64 // estimated bytes in use outside reservations
@@ -42,7 +44,8 @@ func NewMemory() *Memory {
 	if limit == math.MaxInt64 {
 		limit = 0
 	}
-	return &Memory{budget: limit / 100 * heapPercent, held: inUse}
+	budget := limit / 100 * heapPercent
+	return &Memory{budget: budget, held: inUse, responses: newResponsePools(budget)}
 }
 
 // inUse returns the size of the live heap and stacks as of the last garbage collection. If exact is set, it runs a collection first.

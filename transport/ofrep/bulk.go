@@ -22,8 +22,8 @@ const configWait = 5 * time.Second
 // serveBulk evaluates all flags of the environment. It computes the ETag before evaluating, because most clients poll and can get a 304 for
 // the cost of one hash.
 func (hd *Handler) serveBulk(w http.ResponseWriter, r *http.Request, v caller) {
-	j := hd.jobs.Get(newJob)
-	defer hd.jobs.Put(j)
+	j := hd.jobs.Get(hd.newJob)
+	defer j.finish()
 	scope := v.scope
 	if err := j.read(r, MaxBulkBody); err != nil {
 		hd.rejectRequest(w, scope, "", err)
@@ -59,19 +59,35 @@ func (hd *Handler) serveBulk(w http.ResponseWriter, r *http.Request, v caller) {
 		w.WriteHeader(http.StatusNotModified)
 		return
 	}
+	if !hd.reserveBulk(w, r, v, p, nil, j) {
+		return
+	}
+	if latest := p.Live.Snapshot(); latest != snapshot { // a kill may have arrived during the wait
+		snapshot = latest
+		w.Header()["Etag"] = []string{hd.computeETag(j, token, format, versionOf(p, snapshot, v.Client))}
+	}
 	j.out, err = format.convert(hd.appendBulk(j, p, snapshot, v, token))
 	if err != nil {
 		w.Header().Del("Etag")
 		hd.rejectRequest(w, scope, "", err)
 		return
 	}
-	hd.compress(w, r, scope, j)
-	if t, ok := w.(bodyTaker); ok { // avoid copying a large body
-		hd.setJSONHeaders(w.Header(), scope, j.out)
-		j.out = t.Take(j.out)
-		return
+	hd.sendResult(w, r, scope, j)
+}
+
+// reserveBulk waits for the memory of a bulk response. If that fails, it sends the error response and returns false.
+func (hd *Handler) reserveBulk(
+	w http.ResponseWriter, r *http.Request, v caller, p *source.ServedEnvironment, federated []source.Result, j *job,
+) bool {
+	if j.memory == nil {
+		return true
 	}
-	hd.writeJSON(w, scope, http.StatusOK, j.out)
+	if err := hd.reserve(r, j, p.SizeOfAll(v.View, federated)); err != nil {
+		w.Header().Del("Etag")
+		hd.unavailable(w, v.scope, "", err)
+		return false
+	}
+	return true
 }
 
 // awaitEvent waits until this server has applied the revision of the event that triggered the request. It ignores an invalid value or a

@@ -40,6 +40,9 @@ func (hd *Handler) serveFederatedBulk(
 	p *source.ServedEnvironment, token streamToken, format bulkFormat, j *job,
 ) {
 	responses, unavailable := others.EvaluateAll(r.Context(), v.View, &j.context)
+	if !hd.reserveBulk(w, r, v, p, responses, j) {
+		return
+	}
 	s := p.Live.Snapshot() // load after the other sources, which may have been slow
 	dst, first := append(j.out[:0], `{"flags":[`...), true
 	for _, flag := range s.Flags() {
@@ -68,8 +71,7 @@ func (hd *Handler) serveFederatedBulk(
 		w.WriteHeader(http.StatusNotModified)
 		return
 	}
-	hd.compress(w, r, v.scope, j)
-	hd.writeJSON(w, v.scope, http.StatusOK, j.out)
+	hd.sendResult(w, r, v.scope, j)
 }
 
 // appendFederatedResult is like appendEvaluation for a result from another source, whose strings may need escaping.

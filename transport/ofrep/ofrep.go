@@ -34,10 +34,11 @@ const (
 // values, and appends responses to a buffer instead of marshalling them.
 type Handler struct {
 	Config
-	jobs  pool.Pool[*job]
-	stamp atomic.Pointer[stamp]
-	fixed fixedHeaders
-	ages  [agesKept][]string // header values of 0 ms, 1 ms, …
+	jobs    pool.Pool[*job]
+	outputs pool.Pool[*output] // for the responses that have a reservation
+	stamp   atomic.Pointer[stamp]
+	fixed   fixedHeaders
+	ages    [agesKept][]string // header values of 0 ms, 1 ms, …
 
 	lastSigned atomic.Pointer[signedToken] // the last stream token, which the next response can often reuse
 }
@@ -51,6 +52,7 @@ type Config struct {
 	Prefix       string // path prefix under which a proxy publishes this server; may be empty
 	NotFound     http.HandlerFunc
 	Logger       *slog.Logger
+	Memory       *limit.Memory // admits large responses; nil: no limit
 
 	// PeerMayLag reports whether another server may have missed writes since the last keep-alive. It must not block, and may be nil.
 	PeerMayLag func() bool
@@ -74,18 +76,66 @@ type stamp struct {
 type job struct {
 	body    []byte // the decompressed request body
 	context evaluator.Context
-	out     []byte // the response body
-	scratch []byte // the hash input for the ETag, and then the compressed body
 	gzip    gzipBody
+	*output // own, or a large one after reserve
+	own     output
+
+	memory  *limit.Response // for out; nil: no limit
+	release func()          // returns the job to its pool
+	isLent  bool            // the response still needs out, and calls release
 }
 
-func newJob() *job { return new(job) }
+// output holds the buffers of one response.
+type output struct {
+	out     []byte // the response body
+	scratch []byte // the hash input for the ETag, and then the compressed body
+}
+
+// Poison implements pool.Buffers.
+func (o *output) Poison() {
+	pool.Overwrite(o.out)
+	pool.Overwrite(o.scratch)
+}
+
+// reserve waits for the memory of a response. Large buffers belong to the reservation, because jobs that wait would otherwise hold them.
+func (hd *Handler) reserve(r *http.Request, j *job, size source.ResultSize) error {
+	cost := size.AsJSON()
+	if cost.IsSmall() {
+		return nil
+	}
+	if err := j.memory.Reserve(r.Context(), cost); err != nil {
+		return err
+	}
+	j.output = hd.outputs.Get(func() *output { return new(output) })
+	return nil
+}
+
+func (hd *Handler) newJob() *job {
+	j := &job{memory: hd.Memory.NewResponse()}
+	j.output = &j.own
+	j.release = func() {
+		if j.output != &j.own {
+			hd.outputs.Put(j.output)
+			j.output = &j.own
+		}
+		j.isLent = false
+		j.memory.Release()
+		hd.jobs.Put(j)
+	}
+	return j
+}
+
+// finish ends the handler's use of the job.
+func (j *job) finish() {
+	if !j.isLent {
+		j.release()
+	}
+}
 
 // Poison implements pool.Buffers.
 func (j *job) Poison() {
 	pool.Overwrite(j.body)
-	pool.Overwrite(j.out)
-	pool.Overwrite(j.scratch)
+	j.own.Poison()
 }
 
 // New returns an OFREP handler.
@@ -214,9 +264,22 @@ func (hd *Handler) setJSONHeaders(h http.Header, scope model.Scope, body []byte)
 	}
 }
 
-// bodyTaker is a ResponseWriter that takes ownership of a body instead of copying it, and returns another buffer in exchange.
-type bodyTaker interface {
-	Take(body []byte) (capacity []byte)
+// bodyBorrower is a response that is sent after its handler has returned, as on the fast path.
+type bodyBorrower interface {
+	Borrow(body []byte, done func())
+}
+
+// sendResult compresses j.out, and sends it with status 200.
+func (hd *Handler) sendResult(w http.ResponseWriter, r *http.Request, scope model.Scope, j *job) {
+	hd.compress(w, r, scope, j)
+	j.memory.BeginSending()
+	if b, ok := w.(bodyBorrower); ok {
+		hd.setJSONHeaders(w.Header(), scope, j.out)
+		j.isLent = true
+		b.Borrow(j.out, j.release)
+		return
+	}
+	hd.writeJSON(w, scope, http.StatusOK, j.out)
 }
 
 // fail sends an error response. Every error needs a body: the Java provider parses it before checking the status, and the JavaScript

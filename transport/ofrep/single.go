@@ -19,8 +19,8 @@ import (
 
 // serveSingle evaluates one flag. A flag that is not visible to the caller is reported as not found.
 func (hd *Handler) serveSingle(w http.ResponseWriter, r *http.Request, v caller, key string) {
-	j := hd.jobs.Get(newJob)
-	defer hd.jobs.Put(j)
+	j := hd.jobs.Get(hd.newJob)
+	defer j.finish()
 	scope := v.scope
 	if err := j.read(r, maxSingleBody); err != nil {
 		hd.rejectRequest(w, scope, key, err)
@@ -54,9 +54,12 @@ func (hd *Handler) serveSingle(w http.ResponseWriter, r *http.Request, v caller,
 		hd.fail(w, scope, http.StatusBadRequest, key, result.ErrorCode, source.EvaluationDetail(result))
 		return
 	}
+	if err := hd.reserve(r, j, source.SizeOfResult(key, result.Value, flag.Metadata())); err != nil {
+		hd.unavailable(w, scope, key, err)
+		return
+	}
 	j.out = appendEvaluation(j.out[:0], flag, &result, revision)
-	hd.compress(w, r, scope, j)
-	hd.writeJSON(w, scope, http.StatusOK, j.out)
+	hd.sendResult(w, r, scope, j)
 }
 
 // evaluate evaluates a flag, timing one call in metrics.SampleEvery.

@@ -120,6 +120,9 @@ func (s EvaluationService) Evaluate(ctx context.Context, r *hoistv1.EvaluateRequ
 	if err := source.EvaluationError(r.GetKey(), result); err != nil {
 		return nil, err
 	}
+	if err := limit.ResponseOf(ctx).Reserve(ctx, source.SizeOfResult(r.GetKey(), result.Value, flag.Metadata()).AsMessages()); err != nil {
+		return nil, err
+	}
 	return &hoistv1.EvaluateResponse{
 		Evaluation: wire.EncodeResult(r.GetKey(), flag, result), Position: operations.PositionMessage(at),
 	}, nil
@@ -132,7 +135,12 @@ func (s EvaluationService) EvaluateAll(ctx context.Context, r *hoistv1.EvaluateA
 	if err != nil {
 		return nil, err
 	}
-	snapshot, at := s.ServedEnvironments.Snapshot(input.environment)
+	// Other sources come first, because no memory may be held while they respond. A failed one is reported in the results of its flags.
+	results, _ := input.federated.EvaluateAll(ctx, input.View, &input.context)
+	if err := limit.ResponseOf(ctx).Reserve(ctx, input.environment.SizeOfAll(input.View, results).AsMessages()); err != nil {
+		return nil, err
+	}
+	snapshot, at := s.ServedEnvironments.Snapshot(input.environment) // after the wait, so that it has the latest kills
 	if !input.Trial {
 		input.environment.RecordBulkUse(input.application, &input.context)
 	}
@@ -145,7 +153,6 @@ func (s EvaluationService) EvaluateAll(ctx context.Context, r *hoistv1.EvaluateA
 		input.environment.Count(metrics.Connect, flag.Key(), &result)
 		out.Evaluations = append(out.Evaluations, operations.EvaluationMessage(flag, input.Shown(result)))
 	}
-	results, _ := input.federated.EvaluateAll(ctx, input.View, &input.context) // a failed source is reported in the results of its flags
 	for _, a := range results {
 		out.Evaluations = append(out.Evaluations, federatedEvaluationMessage(a))
 	}
@@ -196,6 +203,9 @@ func (s EvaluationService) Explain(ctx context.Context, r *hoistv1.ExplainReques
 	flag, _, ok := snapshot.Flag(r.GetKey())
 	if !ok || flag.Archived() {
 		return nil, source.EvaluationError(r.GetKey(), evaluator.Result{ErrorCode: evaluator.ErrorFlagNotFound})
+	}
+	if err := limit.ResponseOf(ctx).Reserve(ctx, source.SizeOfFlag(flag).AsMessages()); err != nil {
+		return nil, err
 	}
 	return &hoistv1.ExplainResponse{
 		Evaluation: operations.EvaluationMessage(flag, snapshot.EvaluateCompiled(flag, &input.context)),

@@ -5,6 +5,7 @@ import (
 
 	"connectrpc.com/connect"
 
+	"github.com/hoistflags/hoist/fsm"
 	"github.com/hoistflags/hoist/fsm/model"
 	"github.com/hoistflags/hoist/internal/format/knownfields"
 	hoistv1 "github.com/hoistflags/hoist/transport/api/hoist/v1"
@@ -30,9 +31,14 @@ func (s FlagService) List(ctx context.Context, r *hoistv1.ListFlagsRequest) (*ho
 	if err != nil {
 		return nil, err
 	}
-	records, budget := env.Flags(), s.ops.NewResponseBudget(ctx)
+	records := env.Flags()
+	records = records[operations.PageStart(len(records), r.GetPageToken(), func(i int) string { return records[i].Key }):]
+	budget := s.ops.NewResponseBudget(ctx)
+	if err := budget.AwaitPage(operations.ShownSize, records, size); err != nil {
+		return nil, err
+	}
 	out, encoder := &hoistv1.ListFlagsResponse{Position: s.position(state)}, operations.NewFlagEncoder(state, env)
-	for _, record := range records[operations.PageStart(len(records), r.GetPageToken(), func(i int) string { return records[i].Key }):] {
+	for _, record := range records {
 		if len(out.Flags) == size {
 			out.NextPageToken = operations.PageToken(out.Flags[size-1].GetFlag().GetKey())
 			break
@@ -56,6 +62,9 @@ func (s FlagService) Get(ctx context.Context, r *hoistv1.GetFlagRequest) (*hoist
 	record, ok := env.Flag(r.GetKey())
 	if !ok {
 		return nil, operations.KeyNotFound("get flag", model.ObjectFlag, r.GetKey(), env)
+	}
+	if err := s.ops.NewResponseBudget(ctx).AwaitPage(operations.ShownSize, []*fsm.FlagRecord{record}, 1); err != nil {
+		return nil, err
 	}
 	return &hoistv1.GetFlagResponse{
 		State:    operations.NewFlagEncoder(state, env).Encode(record, record.Flag(), env.Overrides(record.Key)),

@@ -1,7 +1,6 @@
 package service
 
 import (
-	"cmp"
 	"context"
 	"slices"
 	"time"
@@ -13,7 +12,9 @@ import (
 	hoistv1 "github.com/hoistflags/hoist/transport/api/hoist/v1"
 	"github.com/hoistflags/hoist/transport/apierror"
 	"github.com/hoistflags/hoist/transport/internal/operations"
+	"github.com/hoistflags/hoist/transport/limit"
 	"github.com/hoistflags/hoist/transport/metrics"
+	"github.com/hoistflags/hoist/transport/source"
 )
 
 // watchIdle is the interval after which an idle watch sends an empty message. The heartbeat lets both sides detect a dead connection and
@@ -23,11 +24,8 @@ const watchIdle = 15 * time.Second
 // maxWatched is the maximum number of keys in one watch.
 const maxWatched = 1000
 
-// The estimated memory of a stream while it sends its first message.
-const (
-	watchBytes        = 64 << 10
-	watchBytesPerFlag = 600
-)
+// watchBytes is the estimated memory of an open stream, without its messages.
+const watchBytes = 64 << 10
 
 // shownResult is what a client receives about one flag.
 type shownResult struct {
@@ -75,8 +73,7 @@ func (s EvaluationService) Watch(ctx context.Context, r *hoistv1.WatchRequest, o
 	ctx, cancel := s.Streams.Bound(ctx)
 	defer cancel()
 	w := &watch{evaluationInput: input, keys: distinctKeys(r.GetKeys())}
-	flags := cmp.Or(len(w.keys), input.environment.Live.Snapshot().Len())
-	release, ok := s.Memory.ReserveStream(watchBytes + int64(flags)*watchBytesPerFlag)
+	release, ok := s.Memory.ReserveStream(watchBytes)
 	if !ok {
 		return &model.Error{
 			Kind:   model.KindOverloaded,
@@ -86,8 +83,11 @@ func (s EvaluationService) Watch(ctx context.Context, r *hoistv1.WatchRequest, o
 		}
 	}
 	defer release()
-	idle := time.Now()
+	idle, response := time.Now(), limit.ResponseOf(ctx)
 	for {
+		if err := w.awaitMemory(ctx, response); err != nil {
+			return s.Streams.End(ctx)
+		}
 		snapshot, at := s.ServedEnvironments.Snapshot(input.environment)
 		if snapshot.Epoch() == "" {
 			return input.environment.NotReady()
@@ -101,6 +101,7 @@ func (s EvaluationService) Watch(ctx context.Context, r *hoistv1.WatchRequest, o
 			release()
 			idle = now.Add(watchIdle)
 		}
+		response.Release()
 		if err := w.waitForChange(ctx, idle); err != nil {
 			if s.Streams.Planned(ctx) {
 				return nil
@@ -108,6 +109,36 @@ func (s EvaluationService) Watch(ctx context.Context, r *hoistv1.WatchRequest, o
 			return err
 		}
 	}
+}
+
+// awaitMemory waits for the memory of the next message. A small change, such as the kill of a boolean flag, does not wait.
+func (w *watch) awaitMemory(ctx context.Context, response *limit.Response) error {
+	if response == nil {
+		return nil
+	}
+	return response.Await(ctx, w.sizeOfNextMessage().AsMessages())
+}
+
+func (w *watch) sizeOfNextMessage() (size source.ResultSize) {
+	s := w.environment.Live.Snapshot()
+	if w.needsReset(s) && w.keys == nil {
+		return w.environment.SizeOfAll(w.View, nil)
+	}
+	if s == w.previous {
+		return size
+	}
+	isReset := w.needsReset(s)
+	w.eachWatched(s, func(flag *evaluator.Compiled) {
+		if isReset || w.mayDiffer(s, w.findVisible(w.previous, flag.Key()), flag) {
+			size.Add(source.SizeOfFlag(flag))
+		}
+	})
+	return size
+}
+
+// needsReset reports whether the client must discard its results and receive all flags again, as at the start and after a restore.
+func (w *watch) needsReset(s *evaluator.Snapshot) bool {
+	return w.previous == nil || !s.SameHistory(w.previous)
 }
 
 // distinctKeys removes repeated keys in place, and keeps the order.
@@ -180,8 +211,7 @@ func (w *watch) eachWatched(s *evaluator.Snapshot, visit func(*evaluator.Compile
 
 // diff returns the differences between the results of s and the previous results, and makes s the previous snapshot.
 func (w *watch) diff(s *evaluator.Snapshot) *hoistv1.WatchResponse {
-	// After a restore all sent results are invalid. The client discards them and receives all flags again.
-	m := &hoistv1.WatchResponse{Reset_: w.previous == nil || !s.SameHistory(w.previous)}
+	m := &hoistv1.WatchResponse{Reset_: w.needsReset(s)}
 	if m.Reset_ {
 		w.eachWatched(s, func(flag *evaluator.Compiled) { w.addIfChanged(m, s, nil, flag) })
 	} else if s != w.previous {

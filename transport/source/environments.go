@@ -31,6 +31,7 @@ type ServedEnvironment struct {
 	Cache          sync.Map         // per-handler data derived from the flags; freed with the environment
 
 	withEarlyKills *evaluator.Live // set on an edge, unless isFiltered
+	bulkSizes      bulkSizes
 
 	isFiltered bool   // Live holds only the flags of a scope; see ServedEnvironments.For
 	scopeTag   string // identifies that scope in the usage counts

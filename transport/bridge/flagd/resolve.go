@@ -14,6 +14,7 @@ import (
 	flagdv1 "github.com/hoistflags/hoist/transport/api/hoist/flagd/v1"
 	"github.com/hoistflags/hoist/transport/bridge"
 	"github.com/hoistflags/hoist/transport/internal/usage"
+	"github.com/hoistflags/hoist/transport/limit"
 	"github.com/hoistflags/hoist/transport/metrics"
 	"github.com/hoistflags/hoist/transport/source"
 	"github.com/hoistflags/hoist/transport/wire"
@@ -114,6 +115,9 @@ func (c *call) resolve(ctx context.Context, in *flagdv1.ResolveRequest, kind eva
 	case a.HasValue && a.Value.Kind() != kind:
 		return resolved{}, typeMismatchError(a.Key, word)
 	}
+	if err := limit.ResponseOf(ctx).Reserve(ctx, source.SizeOfResult(a.Key, a.Value, a.Metadata).AsMessages()); err != nil {
+		return resolved{}, err
+	}
 	return resolvedOf(a), nil
 }
 
@@ -171,6 +175,9 @@ func (c *call) resolveAll(ctx context.Context, in *flagdv1.ResolveAllRequest) (*
 		c.env.RecordBulkUse(c.application(), about)
 	}
 	responses, _ := c.federated.EvaluateAll(ctx, c.view, about)
+	if err := limit.ResponseOf(ctx).Reserve(ctx, c.env.SizeOfAll(c.view, responses).AsMessages()); err != nil {
+		return nil, err
+	}
 	s := c.env.Live.Snapshot()
 	for _, flag := range s.Flags() {
 		if c.view.Sees(flag) && c.federated.Of(flag.Key()) == nil {

@@ -17,6 +17,7 @@ import (
 	"github.com/hoistflags/hoist/transport/internal/clients"
 	"github.com/hoistflags/hoist/transport/internal/reconnect"
 	"github.com/hoistflags/hoist/transport/internal/usage"
+	"github.com/hoistflags/hoist/transport/limit"
 )
 
 const idleAfter = 15 * time.Second
@@ -33,11 +34,14 @@ func (c *call) clientInfo() *hoistv1.ClientInfo {
 	return &hoistv1.ClientInfo{Application: usage.ChosenName(c.caller.Record(), c.header)}
 }
 
-func (c *call) fetch(context.Context, *flagdv1.SyncRequest) (*flagdv1.SyncResponse, error) {
+func (c *call) fetch(ctx context.Context, _ *flagdv1.SyncRequest) (*flagdv1.SyncResponse, error) {
 	c.env.Clients.Polled(c.syncCaller(), c.clientInfo())
 	c.recordSubscription()
 	d, err := c.catalog.Of(c.env)
 	if err != nil {
+		return nil, err
+	}
+	if err := limit.ResponseOf(ctx).Reserve(ctx, d.Cost()); err != nil {
 		return nil, err
 	}
 	return &flagdv1.SyncResponse{FlagConfiguration: d.Text}, nil
@@ -50,10 +54,16 @@ func (c *call) sync(ctx context.Context, out *connect.ServerStream[flagdv1.SyncR
 	}
 	defer c.env.Clients.Subscribe(c.syncCaller(), c.clientInfo(), 0).Close()
 	sent := ""
-	return follow(ctx, c, out, func(_, _ *evaluator.Snapshot) (*flagdv1.SyncResponse, error) {
+	return follow(ctx, c, out, func(ctx context.Context, _, _ *evaluator.Snapshot) (*flagdv1.SyncResponse, error) {
 		c.recordSubscription()
 		d, err := c.catalog.Of(c.env)
 		if err != nil || d.ETag == sent {
+			return nil, err
+		}
+		if limit.ResponseOf(ctx).Await(ctx, d.Cost()) != nil {
+			return nil, nil // the stream is ending
+		}
+		if d, err = c.catalog.Of(c.env); err != nil { // the flags may have changed during the wait
 			return nil, err
 		}
 		sent = d.ETag
@@ -72,7 +82,7 @@ func (c *call) events(ctx context.Context, out *connect.ServerStream[flagdv1.Eve
 	} else if err != nil {
 		return err
 	}
-	return follow(ctx, c, out, func(before, now *evaluator.Snapshot) (*flagdv1.Event, error) {
+	return follow(ctx, c, out, func(_ context.Context, before, now *evaluator.Snapshot) (*flagdv1.Event, error) {
 		switch before {
 		case nil:
 			return ready, nil
@@ -117,7 +127,8 @@ func (c *call) changes(before, now *evaluator.Snapshot) map[string]any {
 // It never returns nil. The JavaScript provider does not reconnect after a clean end of stream, and reconnects only after a delay following
 // an error.
 func follow[Out any](
-	ctx context.Context, c *call, out *connect.ServerStream[Out], next func(before, now *evaluator.Snapshot) (*Out, error),
+	ctx context.Context, c *call, out *connect.ServerStream[Out],
+	next func(ctx context.Context, before, now *evaluator.Snapshot) (*Out, error),
 ) error {
 	leave, err := c.Streams.Open("flagd", c.view.Client)
 	if err != nil {
@@ -137,7 +148,7 @@ func follow[Out any](
 		if mustEnd() {
 			return &model.Error{Kind: apierror.KindNotReady, Detail: "this server is partitioned from its cluster; connect to another one"}
 		}
-		message, err := next(seen, now)
+		message, err := next(ctx, seen, now)
 		if err != nil {
 			return err
 		}
@@ -146,6 +157,7 @@ func follow[Out any](
 				return apierror.SlowConsumer(ctx, err)
 			}
 		}
+		limit.ResponseOf(ctx).Release()
 		seen = now
 		idle, stop := context.WithTimeout(ctx, idleAfter)
 		if changed, err := c.env.Live.Wait(idle, seen); err == nil { // the next iteration distinguishes a timeout from cancellation

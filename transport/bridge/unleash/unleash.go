@@ -111,6 +111,10 @@ func (h *handler) features(w http.ResponseWriter, c call) error {
 		w.WriteHeader(http.StatusNotModified)
 		return nil
 	}
+	if err := limit.ResponseOf(c.Context()).Reserve(c.Context(), d.Cost()); err != nil {
+		w.Header().Del("ETag")
+		return err
+	}
 	w.Header().Set("Content-Type", "application/json")
 	io.WriteString(w, d.Text) //nolint:errcheck // a write error means that the client disconnected
 	return nil

@@ -175,6 +175,7 @@ func (c *conn) handle(size int) (more bool) {
 		}
 	}()
 	c.response.reset()
+	defer c.response.finish()
 	c.used = true
 	c.listener.cfg.Handler.ServeHTTP(&c.response, c.request.http)
 	last := len(c.response.header["Connection"]) > 0 // handlers set it only to "close"

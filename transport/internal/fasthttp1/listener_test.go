@@ -158,16 +158,13 @@ func TestListener_IgnoresNewlinesAfterBody(t *testing.T) {
 	})
 }
 
-func TestResponse_TakeExchangesBuffers(t *testing.T) {
+func TestResponse_BorrowsBodyUntilItIsSent(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		p := newPipeListener()
 		var buffer []byte // reused across requests, as a handler would
 		_, stop := startServer(t, p, func(w http.ResponseWriter, r *http.Request) {
 			buffer = append(buffer[:0], strings.Repeat(r.Header.Get("X-Name"), 4<<10)...)
-			buffer = w.(interface{ Take([]byte) []byte }).Take(buffer)
-			for i := range buffer[:cap(buffer)] { // the handler owns the returned buffer
-				buffer[:cap(buffer)][i] = 'x'
-			}
+			w.(interface{ Borrow([]byte, func()) }).Borrow(buffer, func() { clear(buffer) })
 		})
 		defer stop()
 		c := p.dial()
@@ -178,6 +175,8 @@ func TestResponse_TakeExchangesBuffers(t *testing.T) {
 			r, body := readResponse(t, in)
 			require.Equal(t, http.StatusOK, r.StatusCode)
 			require.Equal(t, strings.Repeat(name, 4<<10), body)
+			synctest.Wait()
+			require.Zero(t, buffer[0], "the body is returned")
 		}
 	})
 }

@@ -12,6 +12,9 @@ import (
 // maxInlineBody is the largest body that is copied after the header. A larger body is sent with a vectored write.
 const maxInlineBody = 2 << 10
 
+// maxKeptBody is the largest buffer that a connection keeps for its next response.
+const maxKeptBody = 16 << 10
+
 // response is a connection's reusable, fully buffered response. It is sent after the handler returns.
 type response struct {
 	header http.Header
@@ -19,6 +22,9 @@ type response struct {
 	body   []byte
 	out    []byte    // the head, followed by a short body
 	pieces [2][]byte // out and a long body for a vectored write; a field to avoid an allocation
+
+	own  []byte // the response's own buffer while body is borrowed
+	done func() // returns the borrowed body; nil if there is none
 }
 
 // Header returns the header to be sent.
@@ -38,11 +44,21 @@ func (r *response) Write(b []byte) (int, error) {
 	return len(b), nil
 }
 
-// Take sets the whole body without copying. The response takes ownership of body and returns its previous buffer in exchange.
-func (r *response) Take(body []byte) (buffer []byte) {
+// Borrow sets the whole body without copying it. done is called when the response no longer needs body.
+func (r *response) Borrow(body []byte, done func()) {
 	r.WriteHeader(http.StatusOK)
-	buffer, r.body = r.body[:0], body
-	return buffer
+	r.own, r.body, r.done = r.body, body, done
+}
+
+// finish returns a borrowed body. It also drops a large buffer, which an idle connection would keep.
+func (r *response) finish() {
+	if r.done != nil {
+		r.done()
+		r.body, r.own, r.done = r.own, nil, nil
+	}
+	if r.pieces = [2][]byte{}; cap(r.body) > maxKeptBody {
+		r.body = nil
+	}
 }
 
 func (r *response) reset() {

@@ -122,7 +122,11 @@ func (c collection) export(ctx context.Context, r *rest.Call) (*rest.Reply, erro
 	}
 	out := rest.List[jsontext.Value]{Position: rest.At(r.State)}
 	budget := c.ops.NewResponseBudget(ctx)
-	for _, record := range env.Flags() {
+	records := env.Flags()
+	if err := budget.AwaitPage(operations.ShownSize, records, len(records)); err != nil {
+		return nil, err
+	}
+	for _, record := range records {
 		if operations.KindOf(record.Flag()) == evaluator.KindConfig {
 			if err := budget.Reserve(operations.SentSize, record.Record); err != nil {
 				return nil, err

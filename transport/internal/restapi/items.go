@@ -202,7 +202,11 @@ func (c collection) list(ctx context.Context, r *rest.Call) (*rest.Reply, error)
 		records = segmentRecords(env)
 	}
 	out, last := rest.List[jsontext.Value]{Position: rest.At(r.State)}, ""
-	for _, record := range records[operations.PageStart(len(records), q.Get("cursor"), func(i int) string { return records[i].Key }):] {
+	records = records[operations.PageStart(len(records), q.Get("cursor"), func(i int) string { return records[i].Key }):]
+	if err := budget.AwaitPage(operations.ShownSize, records, size); err != nil { // the filter decodes each record
+		return nil, err
+	}
+	for _, record := range records {
 		if c.object == model.ObjectSegment { // a segment is decoded even if it does not match
 			if err := budget.Reserve(operations.SentSize, record.Record); err != nil {
 				return nil, err

@@ -68,6 +68,9 @@ func (s *State) applyEntry(e Entry) Outcome {
 	out := s.executeCommand(p, c)
 	if !needsNewVerdict(out.Err) { // otherwise the leader proposes the same request again
 		s.storeOutcome(p, key, body, out)
+		if out.Err != nil {
+			s.dropRejectedWrite(c)
+		}
 	}
 	return out
 }

@@ -93,13 +93,19 @@ func TestCommit_RejectsMismatchedParts(t *testing.T) {
 	n.mustApply(parts[0])
 	require.False(t, n.mustApply(parts[0]).Changed, "a part sent twice is staged once")
 	n.requireRejected(model.KindConflict, commit)
+	n.mustApply(parts[0])
 	n.requireRejected(model.KindConflict, parts[2])
-	for _, c := range parts[1 : len(parts)-1] {
-		n.mustApply(c)
+	require.Zero(t, fsm.StagedBytes(n.store.State()))
+	stageAll := func() {
+		for _, c := range parts[:len(parts)-1] {
+			n.mustApply(c)
+		}
 	}
+	stageAll()
 	wrong := commit
 	wrong.Hash = strings.Repeat("0", 64)
 	n.requireRejected(model.KindConflict, wrong)
+	stageAll()
 	n.mustApply(commit)
 }
 

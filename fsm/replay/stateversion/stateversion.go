@@ -176,4 +176,7 @@ const (
 	MergedPromotions = 13 // a promotion writes the leader's merge of the source's changes with the target's own edits
 
 	DismissedClients = 13 // a revocation can dismiss the clients of its token
+
+	ReleasedStages = 13 // a rejected stage or commit frees the parts of its write
+	StagedKills    = 13 // a kill of many flags displaces other staged writes, and needs only the permission to kill
 )

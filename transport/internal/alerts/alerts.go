@@ -27,7 +27,7 @@ type Notification struct {
 	Firing []model.Alert
 	// Resolved identifies the newest alerts that have stopped firing.
 	Resolved []model.AlertID
-	// Ignored reports that an alert was left out of Firing, because it only states that Grafana could not evaluate a rule.
+	// Ignored reports that an alert was left out of Firing, because it is a test or only states that Grafana could not evaluate a rule.
 	Ignored bool
 	// NameChanged reports that the name of an alert in Firing was normalized.
 	NameChanged bool
@@ -68,6 +68,9 @@ func Read(r io.Reader, reserve func(bytes int64) error) (Notification, error) {
 			}
 		}
 		n.Firing, n.Ignored, n.Truncated = doc.firing, doc.ignored, doc.truncated
+	case doc.isRecovery():
+	case doc.isTestEvent():
+		n.Ignored = true
 	default:
 		n.Firing = []model.Alert{{Name: cmp.Or(doc.titles[:]...)}}
 	}

@@ -92,6 +92,32 @@ func TestRead_OtherBodiesAlwaysFire(t *testing.T) {
 	}
 }
 
+// The payloads have the fields of the examples in Sentry's and PagerDuty's documentation.
+func TestRead_RecoveriesOfSentryAndPagerDutyDoNotFire(t *testing.T) {
+	sentry := func(action string) string {
+		return `{"action":"` + action + `","actor":{"id":"sentry","name":"Sentry","type":"application"},
+			"data":{"description_title":"Errors","metric_alert":{"id":"4","status":2}},"installation":{"uuid":"a8e5d37a"}}`
+	}
+	pagerDuty := func(event, status string) string {
+		return `{"event":{"id":"5ac64822","event_type":"` + event + `","resource_type":"incident","agent":null,
+			"data":{"id":"PGR0VU2","type":"incident","status":"` + status + `","title":"Errors"}}}`
+	}
+	for body, fires := range map[string]bool{
+		sentry("critical"):                                 true,
+		sentry("warning"):                                  true,
+		sentry("resolved"):                                 false,
+		pagerDuty("incident.triggered", "triggered"):       true,
+		pagerDuty("incident.reopened", "triggered"):        true,
+		pagerDuty("incident.resolved", "resolved"):         false,
+		pagerDuty("incident.priority_updated", "resolved"): false,
+		pagerDuty("pagey.ping", ""):                        false,
+		`{"action":"resolved"}`:                            true, // an unknown sender
+		`{"event":{"data":{"status":"resolved"}}}`:         true,
+	} {
+		require.Equal(t, fires, len(readFiringAlerts(t, []byte(body))) > 0, body)
+	}
+}
+
 func TestDisplayName_IsSafeToStore(t *testing.T) {
 	require.Equal(t, "a b ?[31m? ?token=[redacted]&x", displayName("a\r\n\tb \x1b[31m\u202e ?token=hst_trg_abc_DEF123&x"))
 	for _, unit := range []string{"a", `"`, `\`, "é", "😀", "\x00", "\xff", "\u0085x"} {

@@ -30,6 +30,9 @@ var lenient = []jsontext.Options{jsontext.AllowDuplicateNames(true), jsontext.Al
 type document struct {
 	titles [4]string // the fields of the recipes for Datadog, Sentry and PagerDuty, in order of preference
 
+	sentry    struct{ action, installation string }
+	pagerDuty struct{ eventType, incidentStatus string }
+
 	status         string
 	hasList        bool
 	hasAlertStatus bool
@@ -48,6 +51,19 @@ type document struct {
 func (doc *document) isAlertmanager() bool {
 	return doc.hasList && (isStatus(doc.status) || doc.hasAlertStatus)
 }
+
+// isRecovery reports whether the payload is Sentry's or PagerDuty's message about a problem that has ended.
+func (doc *document) isRecovery() bool {
+	if doc.sentry.installation != "" {
+		return doc.sentry.action == statusResolved
+	}
+	event := doc.pagerDuty
+	return event.eventType == "incident.resolved" ||
+		strings.HasPrefix(event.eventType, "incident.") && event.incidentStatus == statusResolved
+}
+
+// isTestEvent reports whether the payload is from PagerDuty's button "Send Test Event".
+func (doc *document) isTestEvent() bool { return doc.pagerDuty.eventType == "pagey.ping" }
 
 func isStatus(s string) bool { return s == statusFiring || s == statusResolved }
 
@@ -77,7 +93,11 @@ func (doc *document) parse(d *jsontext.Decoder) error {
 				return d.SkipValue()
 			})
 		case "event":
-			return readString(d, &doc.titles[3], "data", "title")
+			return doc.readPagerDutyEvent(d)
+		case "action":
+			return readString(d, &doc.sentry.action)
+		case "installation":
+			return readString(d, &doc.sentry.installation, "uuid")
 		}
 		return d.SkipValue()
 	})
@@ -88,6 +108,26 @@ func (doc *document) parse(d *jsontext.Decoder) error {
 		return errors.New("data after the JSON value")
 	}
 	return nil
+}
+
+func (doc *document) readPagerDutyEvent(d *jsontext.Decoder) error {
+	return readObject(d, func(name string) error {
+		switch name {
+		case "event_type":
+			return readString(d, &doc.pagerDuty.eventType)
+		case "data":
+			return readObject(d, func(name string) error {
+				switch name {
+				case "title":
+					return readString(d, &doc.titles[3])
+				case "status":
+					return readString(d, &doc.pagerDuty.incidentStatus)
+				}
+				return d.SkipValue()
+			})
+		}
+		return d.SkipValue()
+	})
 }
 
 func (doc *document) readAlerts(d *jsontext.Decoder) error {

@@ -1201,8 +1201,8 @@ func (x *RevokeTokenResponse) GetReceipt() *Receipt {
 
 type FireTriggerRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// The notification. In Alertmanager's format, only firing alerts count, each once. Any other
-	// payload always fires the trigger.
+	// The notification. In Alertmanager's format, only firing alerts count, each once. Any other payload fires the trigger, except for
+	// the recoveries of Sentry and PagerDuty, and PagerDuty's test event.
 	Payload       string        `protobuf:"bytes,1,opt,name=payload,proto3" json:"payload,omitempty"`
 	Write         *WriteOptions `protobuf:"bytes,15,opt,name=write,proto3" json:"write,omitempty"`
 	unknownFields protoimpl.UnknownFields
@@ -1256,7 +1256,7 @@ func (x *FireTriggerRequest) GetWrite() *WriteOptions {
 type FireTriggerResponse struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// fired, duplicate (all firing alerts were received before), resolved (no alert is firing) or ignored (the only firing alerts are
-	// Grafana's DatasourceNoData and DatasourceError).
+	// Grafana's DatasourceNoData and DatasourceError, or it is PagerDuty's test event).
 	Result string `protobuf:"bytes,1,opt,name=result,proto3" json:"result,omitempty"`
 	// The trigger's action: kill, pause or abort.
 	Action string `protobuf:"bytes,2,opt,name=action,proto3" json:"action,omitempty"`

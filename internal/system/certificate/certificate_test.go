@@ -105,7 +105,7 @@ func TestListener_ExplainsTLSToPlaintextClients(t *testing.T) {
 func TestListener_ReportsRejectedHandshakes(t *testing.T) {
 	dir := t.TempDir()
 	files := createCertificate(t, dir, "node")
-	files.ClientCA = filepath.Join(dir, certificate.CACertFile)
+	files.ClientCA, files.RequireTLS13 = filepath.Join(dir, certificate.CACertFile), true
 	pool, err := certificate.ReadCAs(files.ClientCA)
 	require.NoError(t, err)
 	var log bytes.Buffer
@@ -142,7 +142,7 @@ func TestListener_ReportsRejectedHandshakes(t *testing.T) {
 		k.HandshakeFailures())
 	require.Equal(t, 1, strings.Count(log.String(), "set tls_min_version to 1.2"))
 
-	files.ClientCA, files.AllowTLS12 = "", true
+	files.ClientCA, files.RequireTLS13 = "", false
 	use, err := k.Prepare(files)
 	require.NoError(t, err)
 	require.True(t, use())

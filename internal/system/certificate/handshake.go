@@ -22,7 +22,7 @@ const (
 
 // remedies has a hint for the log for every reason.
 var remedies = map[string]string{
-	reasonVersion:           "if the client supports only TLS 1.2, set tls_min_version to 1.2",
+	reasonVersion:           "upgrade the client, or set tls_min_version to 1.2 if it is 1.3",
 	reasonPlaintext:         "give the client an https:// address",
 	reasonClientCertificate: "give the client a certificate from a CA in tls_client_ca_file",
 	reasonServerCertificate: "give the client the CA, or use a certificate from a public CA that lists the server's name",

@@ -16,7 +16,7 @@ type Files struct {
 	Cert, Key string
 	ClientCA  string // CA bundle for mutual TLS; if empty, no client certificate is requested
 
-	AllowTLS12 bool // accept TLS 1.2 in addition to TLS 1.3
+	RequireTLS13 bool // reject TLS 1.2
 }
 
 // Reloader holds the TLS configuration and reloads it when the files change. It is safe for concurrent use.
@@ -108,11 +108,11 @@ func (f Files) read() (*tls.Config, error) {
 		return nil, fmt.Errorf("certificate %s with key %s: %w", f.Cert, f.Key, err)
 	}
 	config := &tls.Config{
-		MinVersion: tls.VersionTLS13, Certificates: []tls.Certificate{pair},
+		MinVersion: tls.VersionTLS12, CipherSuites: tls12CipherSuites, Certificates: []tls.Certificate{pair},
 		NextProtos: []string{"h2", "http/1.1"}, // gRPC clients require h2 in ALPN
 	}
-	if f.AllowTLS12 {
-		config.MinVersion, config.CipherSuites = tls.VersionTLS12, tls12CipherSuites
+	if f.RequireTLS13 {
+		config.MinVersion = tls.VersionTLS13
 	}
 	if f.ClientCA != "" {
 		config.ClientAuth = tls.RequireAndVerifyClientCert

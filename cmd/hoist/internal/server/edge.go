@@ -91,7 +91,7 @@ standard output as soon as it serves. Port 0 selects a free port.`,
 	f.StringVar(&o.certificate.Key, "tls-key-file", "", "PEM private key file for --tls-cert-file")
 	f.StringVar(&o.certificate.ClientCA, "tls-client-ca-file", "",
 		"PEM file with CAs; requires every client to present a certificate signed by one of them (mTLS)")
-	f.StringVar(&o.tlsMinVersion, "tls-min-version", tls13, "oldest TLS version that the edge accepts: 1.3 or 1.2")
+	f.StringVar(&o.tlsMinVersion, "tls-min-version", tls12, "oldest TLS version that the edge accepts: 1.2 or 1.3")
 	f.BoolVar(&o.behindProxy, "behind-proxy", false, "do not warn about missing TLS, because a reverse proxy terminates it")
 	f.StringVar(&o.dataDir, "data-dir", "./hoist-edge", "directory for the cached state of each environment")
 	input.DurationFlag(f, &o.cacheWait, "cache-wait", 0, time.Second,
@@ -141,7 +141,7 @@ func runEdgeCommand(ctx context.Context, a *command.App, o *edgeOptions) (err er
 	if _, err := remote.ReadTrust(o.trust); err != nil {
 		return err
 	}
-	o.certificate.AllowTLS12 = o.tlsMinVersion == tls12
+	o.certificate.RequireTLS13 = o.tlsMinVersion == tls13
 	certReloader, err := openCertificate(o.certificate, logger)
 	if err != nil {
 		return err

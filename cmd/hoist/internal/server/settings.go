@@ -115,8 +115,8 @@ func serverOptions() []option {
 		{"tls_key_file", "", "PEM private key file for tls_cert_file"},
 		{"tls_client_ca_file", "", "PEM file with CAs; requires every API client to present a certificate signed by one of them (mTLS)"},
 		{
-			"tls_min_version", tls13,
-			"oldest TLS version that the API accepts: 1.3, or 1.2 for clients that lack TLS 1.3, such as PagerDuty's webhooks",
+			"tls_min_version", tls12,
+			"oldest TLS version that the API accepts: 1.2, or 1.3, which PagerDuty's webhooks lack",
 		},
 		{
 			"outbound_ca_file",

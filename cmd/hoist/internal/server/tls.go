@@ -15,18 +15,15 @@ const (
 )
 
 func (s *settings) certificateFiles() certificate.Files {
-	return certificate.Files{Cert: s.TLSCertFile, Key: s.TLSKeyFile, ClientCA: s.TLSClientCAFile, AllowTLS12: s.TLSMinVersion == tls12}
+	return certificate.Files{Cert: s.TLSCertFile, Key: s.TLSKeyFile, ClientCA: s.TLSClientCAFile, RequireTLS13: s.TLSMinVersion == tls13}
 }
 
-// checkTLS rejects a certificate without a key, a key without a certificate, an unknown version, and other TLS settings without a
+// checkTLS rejects a certificate without a key, a key without a certificate, an unknown version, and a client CA without a
 // certificate.
 func checkTLS(f certificate.Files, minVersion string) error {
 	switch {
 	case minVersion != tls12 && minVersion != tls13:
 		return failure.New("--tls-min-version 1.2", "invalid tls_min_version %q: expected 1.2 or 1.3", minVersion)
-	case f.Cert == "" && minVersion != tls13:
-		return failure.New("--tls-cert-file and --tls-key-file too, or set the version in the proxy that terminates TLS",
-			"tls_min_version requires tls_cert_file")
 	case f.Cert != "" && f.Key == "":
 		return failure.New("--tls-key-file with the key of "+f.Cert, "tls_cert_file requires tls_key_file")
 	case f.Cert == "" && f.Key != "":

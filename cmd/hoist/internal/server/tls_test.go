@@ -113,9 +113,7 @@ func TestTLS_MinVersion(t *testing.T) {
 	in := createCertificates(t, "node-1")
 	files := []string{"--tls-cert-file", in("node-1.pem"), "--tls-key-file", in("node-1.key")}
 	mustFail(t, failure.ExitFailed, "expected 1.2 or 1.3", append([]string{"config", "check", "--tls-min-version", "1.1"}, files...)...)
-	mustFail(t, failure.ExitFailed, "requires tls_cert_file", "edge", "--upstream", "127.0.0.1:1", "--tls-min-version", "1.2")
-	require.NoError(t, os.WriteFile(in("hoist.yaml"), []byte("tls_min_version: 1.2\n"), 0o600)) // a number in YAML
-	server, _ := startServer(t, append(files, "--config", in("hoist.yaml"))...)
+	server, _ := startServer(t, files...)
 	pool, err := certificate.ReadCAs(in("ca.pem"))
 	require.NoError(t, err)
 	metrics := func(version uint16) (string, error) {
@@ -138,6 +136,13 @@ func TestTLS_MinVersion(t *testing.T) {
 		require.NoError(t, err)
 		return strings.Contains(body, `hoist_tls_handshake_failures_total{reason="version"} 1`)
 	})
+
+	require.NoError(t, os.WriteFile(in("hoist.yaml"), []byte("tls_min_version: 1.3\n"), 0o600)) // a number in YAML
+	server, _ = startServer(t, append(files, "--config", in("hoist.yaml"))...)
+	_, err = metrics(tls.VersionTLS12)
+	require.ErrorContains(t, err, "protocol version")
+	_, err = metrics(tls.VersionTLS13)
+	require.NoError(t, err)
 }
 
 func TestTLS_RejectsIncompleteSettings(t *testing.T) {

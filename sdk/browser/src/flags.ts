@@ -27,6 +27,12 @@ export function indexFlags(body: ClientFlags | null | undefined): Flags | undefi
   return new Map(flags.map((flag: Flag) => [flag.key, flag]));
 }
 
+/** Keeps the results that are the same for every user, so that a default in the code cannot undo a kill. The others become errors. */
+export function withoutUserResults(flags: Flags): Flags {
+  const isShared = ({ reason }: Flag) => reason === "DISABLED" || reason === "STATIC";
+  return new Map([...flags].map(([key, flag]) => [key, isShared(flag) ? flag : { key, errorCode: ErrorCode.PROVIDER_NOT_READY }]));
+}
+
 /** Returns the keys of the flags that were added, changed or removed. */
 export function diffFlags(before: Flags | undefined, after: Flags): string[] {
   const keys = new Set([...(before?.keys() ?? []), ...after.keys()]);

@@ -1,4 +1,4 @@
-import { diffFlags, indexFlags, type ClientFlags, type Flags } from "./flags.js";
+import { diffFlags, indexFlags, withoutUserResults, type ClientFlags, type Flags } from "./flags.js";
 import { backoffMs, post, type Failure } from "./http.js";
 import type { Config } from "./options.js";
 import { listen, type Timer } from "./page.js";
@@ -13,6 +13,11 @@ const FIRST_POLL_MS = 10_000;
 /** A server whose data is older keeps ending its streams. */
 const EVICTION_AGE_MS = 5000;
 const OFREP = "/ofrep/v1/";
+/** The context of results that belong to no user. It differs from every encoded context. */
+const NO_USER = "0";
+
+/** Returns the targeting key of an encoded context, or "" if the context could not be encoded. */
+const userOf = (context: string): unknown => context && (JSON.parse(context) as { targetingKey?: unknown }).targetingKey;
 
 interface BulkResponse extends ClientFlags {
   eventStreams?: { endpoint?: { requestUri?: string } }[];
@@ -86,13 +91,15 @@ export class Loader {
     if (request !== this.#request) return this.#loading;
     this.#request = undefined;
 
-    let changed: string[] = [];
+    const before = this.snapshot;
     if (result instanceof Error) {
       this.failure = result;
       this.#failures++;
       this.#failingSince ||= Date.now();
+      if (before && userOf(before.context) !== userOf(this.context)) {
+        this.snapshot = { flags: withoutUserResults(before.flags), context: NO_USER };
+      }
     } else {
-      changed = diffFlags(this.snapshot?.flags, result.snapshot.flags);
       this.snapshot = result.snapshot;
       this.serverIsBehind = result.ageMs > MAX_SERVER_AGE_MS;
       this.#interrupted &&= result.ageMs > EVICTION_AGE_MS;
@@ -101,7 +108,7 @@ export class Loader {
       if (result.streamUri) this.#follow(result.streamUri);
     }
     this.#delayPoll(backoffMs(this.#failures || Infinity, this.failure, this.#failingSince));
-    this.#onLoad(changed);
+    this.#onLoad(this.snapshot === before ? [] : diffFlags(before?.flags, this.snapshot!.flags));
     this.#loadIfNeeded();
   }
 

@@ -153,9 +153,11 @@ export class HoistProvider extends Resolver implements Provider {
   #onLoad(flagsChanged: string[]): void {
     const failure = this.#loader?.failure;
     if (failure) this.#config.warn(`flags were not loaded: ${failure.message}`);
-    else this.stage();
+    const hasChanged = flagsChanged.length > 0;
+    if (!failure || hasChanged) this.stage();
     this.#publishStatus();
-    if (flagsChanged.length > 0 && !this.#reconciling) this.events.emit(ProviderEvents.ConfigurationChanged, { flagsChanged });
+    // OpenFeature announces the new flags of a lifecycle call only if that succeeds.
+    if (hasChanged && (failure || !this.#reconciling)) this.events.emit(ProviderEvents.ConfigurationChanged, { flagsChanged });
   }
 
   #publishStatus(): void {

@@ -22,6 +22,12 @@ const definitions = [
   { key: "limits", kind: "config", type: "object", value: { max: 7 }, clientVisible: true },
   { key: "ratio", kind: "config", type: "number", value: 0.5, clientVisible: true },
   { ...toggle("hidden"), clientVisible: false },
+  toggle("shared"),
+  {
+    ...toggle("staff"),
+    default: { variant: "off" },
+    rules: [{ id: "ann", if: [{ attribute: "targetingKey", operator: "in", values: ["ann"] }], then: { variant: "on" } }],
+  },
 ];
 
 async function startServers() {
@@ -170,6 +176,33 @@ describe("browser SDK", { concurrency: 3 }, () => {
     await tabs[closed].close();
     await soleHolder(closed);
     await flip(tabs.filter((_, i) => i !== closed));
+  });
+
+  test("change of user: a failed request leaves only the results that all users share", async (t) => {
+    await hoist.cli("flag kill shared");
+    const { proxy, openTab } = await setUp(t);
+    const page = await openTab({ targetingKey: "ann" });
+    const read = () =>
+      page.evaluate(() =>
+        [flags.getBooleanDetails("staff", false), flags.getBooleanDetails("shared", true)].map((r) => r.errorCode ?? r.value),
+      );
+    const failToSet = async (context) => {
+      await page.evaluate((context) => ((events.length = 0), OpenFeature.setContext(context)), context);
+      await hasStatus(page, "ERROR");
+    };
+    proxy.faults = { flags: "down" };
+    await failToSet({ targetingKey: "ann", plan: "pro" });
+    assert.deepEqual(await read(), [true, false], "the same user keeps her flags");
+    await failToSet({ targetingKey: "bob" });
+    assert.deepEqual(await read(), ["PROVIDER_NOT_READY", false]);
+    await waitIn(page, () => events.some((event) => /^CONFIGURATION_CHANGED.* staff/.test(event)));
+
+    await failToSet({ targetingKey: "ann" });
+    proxy.faults = {};
+    await hasStatus(page, "READY");
+    assert.deepEqual(await read(), [true, false]);
+    await page.evaluate(() => OpenFeature.setContext({ targetingKey: "ann", self: window }));
+    assert.deepEqual(await read(), ["PROVIDER_NOT_READY", false], "a context that cannot be encoded has no known user");
   });
 
   test("package: is at most 6.7 kB gzipped, loads with require, and types the example", async (t) => {
@@ -583,7 +616,7 @@ describe("browser SDK", { concurrency: 3 }, () => {
     await page.evaluate((context) => OpenFeature.setContext(context), member);
     proxy.release();
     await hasStatus(page, "ERROR");
-    assert.equal(await read(), "red STALE");
+    assert.equal(await read(), "none ERROR");
 
     proxy.faults = {};
     await hasStatus(page, "READY");

@@ -13,7 +13,9 @@ import java.net.ServerSocket;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.Callable;
+import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.Future;
+import java.util.concurrent.TimeUnit;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
@@ -126,6 +128,26 @@ class StarterTest {
               Future<?> submitted = flags.countRequest(() -> pool.submit(plain));
               flags.countRequest(() -> pool.execute(plain));
               assertThat(decorated).containsExactly((Runnable) submitted, plain);
+            });
+  }
+
+  @Test
+  void purge_removesOnlyCancelledTasks() {
+    ThreadPoolTaskExecutor pool = new ThreadPoolTaskExecutor();
+    runner
+        .withPropertyValues("hoist.test-mode=true")
+        .withBean(ThreadPoolTaskExecutor.class, () -> pool)
+        .run(
+            app -> {
+              HoistClient flags = app.getBean(HoistClient.class);
+              CountDownLatch release = new CountDownLatch(1);
+              pool.submit(() -> release.await(1, TimeUnit.MINUTES));
+              Future<?> kept = flags.countRequest(() -> pool.submit(() -> {}));
+              flags.countRequest(() -> pool.submit(() -> {})).cancel(false);
+              pool.getThreadPoolExecutor().purge();
+              assertThat(pool.getQueueSize()).isEqualTo(1);
+              release.countDown();
+              kept.get();
             });
   }
 

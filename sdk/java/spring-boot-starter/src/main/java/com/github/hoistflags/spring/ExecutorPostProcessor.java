@@ -86,6 +86,10 @@ final class ExecutorPostProcessor implements BeanPostProcessor, SmartInitializin
     Runnable unbound =
         task instanceof Future<?> future ? new DecoratedFuture<>(decorated, future) : decorated;
     Runnable bound = client == null ? null : client.bindRequest(unbound); // A mock returns null.
-    return bound == null || bound == unbound ? decorated : bound;
+    if (bound == null || bound == unbound) {
+      return decorated;
+    }
+    // A pool purges only those cancelled tasks that are futures.
+    return task instanceof Future<?> future ? new DecoratedFuture<>(bound, future) : bound;
   }
 }

@@ -105,8 +105,8 @@ var Procedures = map[string]Permission{
 	hoistv1connect.AuditServiceVerifyProcedure: {Verb: fsm.VerbReadAudit},
 
 	// Past results reveal kills and who caused each change. A revert reveals only past definitions, as the history of a flag does.
-	hoistv1connect.HistoryServiceEvaluateAtProcedure: {Verb: fsm.VerbReadAudit},
-	hoistv1connect.HistoryServiceChangesProcedure:    {Verb: fsm.VerbReadAudit},
+	hoistv1connect.HistoryServiceEvaluateAtProcedure: {Verb: fsm.VerbReadConfig},
+	hoistv1connect.HistoryServiceChangesProcedure:    {Verb: fsm.VerbReadConfig},
 	hoistv1connect.HistoryServiceDiffRevertProcedure: {Verb: fsm.VerbReadConfig},
 	hoistv1connect.HistoryServiceRevertProcedure:     {Verb: fsm.Revert{}.Verb()},
 

@@ -28,7 +28,7 @@ func (s historyService) Changes(ctx context.Context, r *hoistv1.ResultChangesReq
 	if err != nil {
 		return nil, err
 	}
-	return s.ops.Changes(ctx, caller.Scope(r.GetEnvironment()), r)
+	return s.ops.Changes(ctx, caller, caller.Scope(r.GetEnvironment()), r)
 }
 
 // DiffRevert returns the changes that Revert would make now.

@@ -54,7 +54,7 @@ func TestHistoryREST_EvaluatesListsAndReverts(t *testing.T) {
 	require.Equal(t, before, n.Store.State().DomainHash())
 }
 
-func TestHistory_RequiresAuditPermission(t *testing.T) {
+func TestHistory_RequiresAViewerOfTheEnvironment(t *testing.T) {
 	n := apitest.NewNodeAtNewestVersion(t)
 	revision := n.PutFlagJSON(t, apitest.PayFlagJSON).Revision
 	web, _ := apitest.StartServer(t, n, apitest.WithAuth)
@@ -63,14 +63,15 @@ func TestHistory_RequiresAuditPermission(t *testing.T) {
 		want  int
 	}{
 		"viewer":  {model.Grant{Role: model.RoleViewer}, http.StatusOK},
-		"limited": {model.Grant{Role: model.RoleEditor, Environments: []string{"dev"}}, http.StatusForbidden},
+		"limited": {model.Grant{Role: model.RoleViewer, Environments: []string{"dev"}}, http.StatusOK},
+		"other":   {model.Grant{Role: model.RoleEditor, Environments: []string{"staging"}}, http.StatusForbidden},
 		"server":  {apitest.ServerGrant(), http.StatusForbidden},
 	} {
 		token := apitest.BearerHeader(n.CreateToken(t, name, c.grant))
 		for path, field := range map[string]string{historyPath + "/evaluate": "at", historyPath + "/changes": "since",
 			"/hoist.v1.HistoryService/EvaluateAt": "at", "/hoist.v1.HistoryService/Changes": "since"} {
 			got := apitest.Do(t, http.MethodPost, web.URL+path, fmt.Sprintf(`{%q:"%d"}`, field, revision),
-				append(token, "Content-Type", "application/json")...)
+				append(token, "Content-Type", "application/json", "X-Hoist-Environment", "dev")...)
 			require.Equal(t, c.want, got.Status, "%s by %s: %s", path, name, got.Body)
 		}
 	}

@@ -14,6 +14,7 @@ import (
 	"github.com/hoistflags/hoist/fsm"
 	"github.com/hoistflags/hoist/fsm/model"
 	hoistv1 "github.com/hoistflags/hoist/transport/api/hoist/v1"
+	"github.com/hoistflags/hoist/transport/auth"
 	"github.com/hoistflags/hoist/transport/internal/changereview"
 	"github.com/hoistflags/hoist/transport/internal/history"
 	"github.com/hoistflags/hoist/transport/internal/problem"
@@ -93,7 +94,14 @@ func (h History) evaluateFuture(
 }
 
 // Changes lists the flags whose result for a context has changed between a point and the response's position.
-func (h History) Changes(ctx context.Context, scope model.Scope, r *hoistv1.ResultChangesRequest) (*hoistv1.ResultChangesResponse, error) {
+// The causes of a change are limited to the audit events that the caller may read.
+func (h History) Changes(
+	ctx context.Context, caller auth.Caller, scope model.Scope, r *hoistv1.ResultChangesRequest,
+) (*hoistv1.ResultChangesResponse, error) {
+	isHidden, err := hiddenAuditEvents(caller, model.AuditFilter{Environment: scope.Environment}, true)
+	if err != nil {
+		return nil, err
+	}
 	since, subject, err := h.parseQuery("since", r.GetSince(), r.GetContext())
 	if err != nil {
 		return nil, err
@@ -112,7 +120,7 @@ func (h History) Changes(ctx context.Context, scope model.Scope, r *hoistv1.Resu
 		out.SelectedRevision, out.Notes = past.Revision, past.Notes
 		texts := slices.Clone(past.Notes)
 		for _, f := range changed {
-			out.Flags = append(out.Flags, changedFlagMessage(state, f))
+			out.Flags = append(out.Flags, changedFlagMessage(state, f, isHidden))
 		}
 		for _, f := range unknown {
 			out.Unknown, texts = append(out.Unknown, &hoistv1.UnknownFlag{Key: f.Key, Reason: f.Reason}), append(texts, f.Reason)
@@ -245,7 +253,7 @@ func (h History) withPast(ctx context.Context, state *fsm.State, scope model.Sco
 	return use(env, past)
 }
 
-func changedFlagMessage(state *fsm.State, f history.ChangedFlag) *hoistv1.ChangedFlag {
+func changedFlagMessage(state *fsm.State, f history.ChangedFlag, isHidden func(model.Audit) bool) *hoistv1.ChangedFlag {
 	result := func(r history.Result) *hoistv1.Evaluation {
 		if r.Flag == nil {
 			return nil
@@ -261,7 +269,9 @@ func changedFlagMessage(state *fsm.State, f history.ChangedFlag) *hoistv1.Change
 			After:    result(c.After),
 		}
 		for _, cause := range c.Causes {
-			m.Causes = append(m.Causes, EncodeAuditEvent(state, cause))
+			if !isHidden(cause) {
+				m.Causes = append(m.Causes, EncodeAuditEvent(state, cause))
+			}
 		}
 		out.Changes = append(out.Changes, m)
 	}

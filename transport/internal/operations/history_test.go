@@ -118,7 +118,7 @@ func TestHistory_NeedsLeaderOnlyForPointThatServerMayLack(t *testing.T) {
 		} {
 			_, err := evaluatedVariantsAt(f, "", point)
 			require.ErrorIs(t, err, want, point)
-			_, err = f.History.Changes(t.Context(), dev, &hoistv1.ResultChangesRequest{Since: point})
+			_, err = f.History.Changes(t.Context(), f.admin, dev, &hoistv1.ResultChangesRequest{Since: point})
 			require.ErrorIs(t, err, want, point)
 			_, err = f.History.DiffRevert(t.Context(), f.admin.Actor, dev, point)
 			require.ErrorIs(t, err, want, point)
@@ -138,7 +138,7 @@ func TestHistory_ChangesListResultsWithCauses(t *testing.T) {
 	since := fmt.Sprint(f.state().Index())
 	putCheckoutVersions(f, 1)
 	f.apply(fsm.Kill{Scope: dev, Key: "checkout"})
-	out, err := f.History.Changes(t.Context(), dev, &hoistv1.ResultChangesRequest{Since: since})
+	out, err := f.History.Changes(t.Context(), f.admin, dev, &hoistv1.ResultChangesRequest{Since: since})
 	require.NoError(t, err)
 	var changes []string
 	for _, c := range out.GetFlags()[0].GetChanges() {
@@ -146,9 +146,9 @@ func TestHistory_ChangesListResultsWithCauses(t *testing.T) {
 	}
 	require.ElementsMatch(t, []string{">on flag.put", "on>off flag.kill"}, changes)
 
-	_, err = f.History.Changes(t.Context(), dev, &hoistv1.ResultChangesRequest{Since: since, Limit: 1001})
+	_, err = f.History.Changes(t.Context(), f.admin, dev, &hoistv1.ResultChangesRequest{Since: since, Limit: 1001})
 	requireRejected(t, err, model.KindMalformed, "limit")
-	_, err = f.History.Changes(t.Context(), dev, &hoistv1.ResultChangesRequest{Since: timeFromNow(time.Minute)})
+	_, err = f.History.Changes(t.Context(), f.admin, dev, &hoistv1.ResultChangesRequest{Since: timeFromNow(time.Minute)})
 	requireRejected(t, err, model.KindMalformed, "is in the future")
 }
 

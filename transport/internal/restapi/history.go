@@ -17,11 +17,11 @@ type historyAPI struct{ ops operations.History }
 
 func (a historyAPI) routes() []rest.Route {
 	const path = configPath + "/history"
-	audit := auth.Permission{Verb: fsm.VerbReadAudit}
+	read := auth.Permission{Verb: fsm.VerbReadConfig}
 	return []rest.Route{
-		rest.On("POST "+path+"/evaluate", audit, a.postEvaluate),
-		rest.On("POST "+path+"/changes", audit, a.postChanges),
-		rest.On("GET "+path+"/revert", auth.Permission{Verb: fsm.VerbReadConfig}, a.getRevert),
+		rest.On("POST "+path+"/evaluate", read, a.postEvaluate),
+		rest.On("POST "+path+"/changes", read, a.postChanges),
+		rest.On("GET "+path+"/revert", read, a.getRevert),
 		rest.On("POST "+path+"/revert", auth.Permission{Verb: fsm.Revert{}.Verb()}, a.postRevert),
 	}
 }
@@ -73,7 +73,8 @@ func (a historyAPI) postChanges(ctx context.Context, r *rest.Call) (*rest.Reply,
 		return nil, rest.Malformed("context", err.Error())
 	}
 	return replyMessage(
-		a.ops.Changes(ctx, r.Scope, &hoistv1.ResultChangesRequest{Since: in.Since, Context: attributes, Key: in.Key, Limit: in.Limit}))
+		a.ops.Changes(ctx, r.Caller, r.Scope,
+			&hoistv1.ResultChangesRequest{Since: in.Since, Context: attributes, Key: in.Key, Limit: in.Limit}))
 }
 
 // getRevert returns the diff. Its ETag is the environment's revision, for the If-Match of the revert.

@@ -24,7 +24,7 @@ import (
 func evaluateAt(
 	ctx context.Context, a *command.App, n *remote.Node, evalContext *structpb.Struct, key string, at command.HistoryPoint, explain bool,
 ) error {
-	// Explain covers the recent revisions of one flag, and needs no permission for the audit log.
+	// Explain covers the recent revisions of one flag, and a server token may call it too.
 	var recent error
 	if key != "" && at.Revision > 0 {
 		recent = explainEvaluation(ctx, a, n, evalContext, key, at.Revision, explain)
@@ -45,7 +45,7 @@ func evaluateAt(
 	case err == nil:
 	case recent != nil && code == connect.CodePermissionDenied:
 		rejection := failure.From(recent)
-		rejection.Try = "a token that may read the audit log, which reaches further back"
+		rejection.Try = "a token with the role viewer, which reaches further back"
 		return rejection
 	case recent != nil && command.LacksHistoryService(err):
 		return recent

@@ -397,11 +397,12 @@ func TestKillAll_ReturnsEndedRollouts(t *testing.T) {
 	w := newPopulatedNodePair(t)
 	w.mustSend(restCall("POST", flagsPath, apitest.BoolFlagServing("fresh", "off")))
 	release := strings.NewReplacer("checkout", "fresh", `"off"`, `"on"`).Replace(rolloutPlanJSON)
-	start := func() string {
-		return apitest.JSONField(t, w.mustSend(restCall("POST", "/rollouts", release)).Body, "rollout", "id").(string)
+	start := func(plan string) string {
+		return apitest.JSONField(t, w.mustSend(restCall("POST", "/rollouts", plan)).Body, "rollout", "id").(string)
 	}
-	w.mustSend(restCall("POST", "/rollouts/"+start()+"/abort", ""))
-	live := start()
+	w.mustSend(restCall("POST", flagsPath, apitest.BoolFlagServing("other", "off")))
+	w.mustSend(restCall("POST", "/rollouts/"+start(strings.ReplaceAll(release, "fresh", "other"))+"/abort", ""))
+	live := start(release)
 	for range 2 {
 		got := w.sendWithIdempotencyKey(0, connectCall("RolloutService/KillAll", `{"environment":"dev","reason":"r"}`), "key")
 		require.Equal(t, []any{live}, apitest.JSONField(t, got.Body, "ended"))

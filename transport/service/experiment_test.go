@@ -86,6 +86,37 @@ func TestExperimentsREST_Lifecycle(t *testing.T) {
 		apitest.JSONField(t, apitest.Do(t, http.MethodGet, web.URL+"/api/v1/splits/button", "").Body, "weights"))
 }
 
+func TestExperimentsREST_FailedGuardrailPausesAndNeedsConfirmation(t *testing.T) {
+	for setting, state := range map[string]string{"": "PAUSED", `,"pauseOnGuardrail":false`: "RUNNING"} {
+		n := apitest.NewNodeAtNewestVersion(t)
+		n.PutFlagJSON(t, `{"key":"button","type":"string","enabled":true,"default":{"variant":"red"},
+			"variants":[{"key":"red","value":"r"},{"key":"blue","value":"b"},{"key":"green","value":"g"}]}`)
+		web, _ := apitest.StartServer(t, n, withStubAnalysis)
+		colours := web.URL + "/api/v1/experiments/colours"
+		for _, metric := range []string{"sales", "errors"} {
+			apitest.Do(t, http.MethodPut, web.URL+"/api/v1/metrics/"+metric, `{"kind":"rate","event":"e","good":"up","window":"24h"}`)
+		}
+		draft := apitest.Do(t, http.MethodPut, colours, `{"flag":"button","metric":"sales","guardrails":["errors"],
+			"arms":[{"variant":"red","weight":50},{"variant":"blue","weight":25},{"variant":"green","weight":25}]`+setting+`}`)
+		require.Equal(t, setting == "", apitest.JSONField(t, draft.Body, "pauseOnGuardrail"), "a client can send the response back")
+		apitest.Post(t, colours+"/start", "")
+		n.ProposeAsSystem(t, fsm.RecordOutcomes{Scope: apitest.DevScope, Experiment: "colours", Round: 1, Blocks: []model.OutcomeBlock{
+			{Metric: "errors", Seq: 1, Arms: make([]model.OutcomeCount, 3), Verdicts: []model.OutcomeVerdict{{Arm: 1, Worse: true}}},
+		}})
+		require.Equal(t, state, apitest.JSONField(t, apitest.Do(t, http.MethodGet, colours, "").Body, "state"))
+
+		rejected := apitest.Post(t, colours+"/ship", `{"variant":"blue"}`)
+		require.Equal(t, http.StatusConflict, rejected.Status)
+		require.Contains(t, rejected.Body, "guardrail errors is significantly worse")
+		shipped := `{"variant":"green"}`
+		var headers []string
+		if setting == "" {
+			shipped, headers = `{"variant":"blue"}`, []string{"Hoist-Confirm", "true"}
+		}
+		require.Equal(t, "COMPLETED", apitest.JSONField(t, apitest.Post(t, colours+"/ship", shipped, headers...).Body, "state"))
+	}
+}
+
 // A split is read back as it was written, and percentages that do not add up to 100 are rejected.
 func TestSplitsREST_RoundTrip(t *testing.T) {
 	n := apitest.NewNode(t)

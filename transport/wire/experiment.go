@@ -42,6 +42,7 @@ func EncodeExperiment(env *fsm.Environment, x *model.Experiment) *hoistv1.Experi
 		Breakdown:        x.Breakdown,
 		PauseOnGuardrail: x.PauseOnGuardrail,
 	}
+	m.ContinueOnGuardrail = len(x.Guardrails) > 0 && !x.PauseOnGuardrail
 	if x.MinDuration != 0 {
 		m.MinDuration = x.MinDuration.String()
 	}
@@ -75,7 +76,12 @@ func DecodeExperiment(m *hoistv1.Experiment) (*model.ExperimentPlan, error) {
 		PlannedEnd:       m.GetPlannedEnd(),
 		Covariate:        m.GetCovariate(),
 		Breakdown:        m.GetBreakdown(),
-		PauseOnGuardrail: m.GetPauseOnGuardrail(),
+		PauseOnGuardrail: m.GetPauseOnGuardrail() || len(m.GetGuardrails()) > 0 && !m.GetContinueOnGuardrail(),
+	}
+	if m.GetPauseOnGuardrail() && m.GetContinueOnGuardrail() {
+		return nil, evaluator.Problems{{
+			Field: "/continueOnGuardrail", Code: "experiment.pause-on-guardrail", Message: "contradicts pauseOnGuardrail; set only one of them",
+		}}
 	}
 	if err := p.MinDuration.UnmarshalText([]byte(cmp.Or(m.GetMinDuration(), "0s"))); err != nil {
 		return nil, evaluator.Problems{{Field: "/minDuration", Code: "decode.duration", Message: err.Error()}}

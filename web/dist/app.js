@@ -1,1 +1,1 @@
-import"./chunk-DSHKU6QG.js";
+import"./chunk-YRFWRFPL.js";

@@ -11,6 +11,8 @@ const (
 	CodeRemoved       = "removed"
 	CodeNoDifference  = "no-difference"
 	CodeServesNobody  = "serves-nobody"
+	CodeAbortedBefore = "aborted-before"
+	CodeSeveralKills  = "several-kills"
 	CodeWeakenedKill  = "weakened-kill"
 	CodeUnusedSegment = "segment.unused"
 

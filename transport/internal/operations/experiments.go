@@ -35,6 +35,9 @@ func (e Experiments) Put(ctx context.Context, req Request, scope model.Scope, pl
 func (e Experiments) Transition(ctx context.Context, req Request, c fsm.TransitionExperiment, enable bool) (*hoistv1.Receipt, error) {
 	const code = "experiment.enable"
 	denied := req.Caller.May(auth.Permission{Verb: c.Verb()}, c.Environment)
+	if c.Action == model.ExperimentShip && !enable { // it needs the current verdicts of the guardrails
+		return e.write(ctx, req, computedCommand(func(*fsm.State) (fsm.Command, error) { return c, nil }))
+	}
 	// The change request to which a start is added may enable the flag itself.
 	if !enable && (c.Action != model.ExperimentStart || denied != nil || req.Options.GetChangeId() != "") {
 		return e.write(ctx, req, fixedCommand(c))

@@ -10,6 +10,7 @@ import (
 	"github.com/hoistflags/hoist/fsm/model"
 	hoistv1 "github.com/hoistflags/hoist/transport/api/hoist/v1"
 	"github.com/hoistflags/hoist/transport/auth"
+	"github.com/hoistflags/hoist/transport/internal/warnings"
 	"github.com/hoistflags/hoist/transport/source"
 	"github.com/hoistflags/hoist/transport/wire"
 )
@@ -28,9 +29,32 @@ func (s Selection) IsBulk() bool { return len(s.Keys) > 0 || s.Tag != "" || s.Al
 // Kill makes flags serve their off variant immediately, overriding rollouts and schedules, without changing their definitions. For a bulk
 // selection, the response lists the keys.
 func (items Items) Kill(ctx context.Context, req Request, scope model.Scope, flags Selection, reason string) (*hoistv1.FlagReceipt, error) {
-	return items.writeSelection(ctx, req, scope, flags, false, func(key string) fsm.Command {
+	out, err := items.writeSelection(ctx, req, scope, flags, false, func(key string) fsm.Command {
 		return fsm.Kill{Scope: scope, Key: key, Reason: reason}
 	})
+	if err == nil && flags.IsBulk() {
+		items.warnOfEarlierKills(req, scope, flags, out)
+	}
+	return out, err
+}
+
+// warnOfEarlierKills names the selected flags that another write had killed, because an unkill of the same selection includes them.
+func (items Items) warnOfEarlierKills(req Request, scope model.Scope, flags Selection, out *hoistv1.FlagReceipt) {
+	env, ok := items.store.State().Environment(scope.Tenant, scope.Environment)
+	if !ok || goesIntoRequest(req.Options) || req.Caller.May(auth.Permission{Verb: fsm.VerbReadConfig}, scope.Environment) != nil {
+		return
+	}
+	isEarlier := func(key string) bool {
+		kill, _ := env.KillOf(key)
+		return kill != nil && (req.Options.GetDryRun() || kill.Revision < out.GetReceipt().GetRevision())
+	}
+	selected := out.GetKeys()
+	if len(flags.Keys) == 0 {
+		selected, _ = selectKeys(env, flags.Tag, true) // the write has just found the tag
+	}
+	earlier := slices.DeleteFunc(slices.Clone(selected), func(key string) bool { return !isEarlier(key) })
+	newlyKilled := slices.DeleteFunc(slices.Clone(out.GetKeys()), isEarlier)
+	addWarnings(out.GetReceipt(), warnings.OfEarlierKills(env, earlier, newlyKilled)...)
 }
 
 // UpdateKill is Kill for named flags. A flag that is already killed then serves the off variant of its current definition.
@@ -91,9 +115,10 @@ func (items Items) writeSelection(ctx context.Context, req Request, scope model.
 			Target: "keys",
 			Detail: "exactly one of key, keys, tag and all is required",
 		}
-	case len(flags.Keys) > 0: // a kill of named flags does not wait for this server to catch up
+	case len(flags.Keys) > 0:
 		out.Keys = slices.Compact(slices.Sorted(slices.Values(flags.Keys)))
 		builder = fixedCommand(batchOf(out.Keys))
+		builder.readsState = killed // an unkill must know whose kills it ends, but a kill does not wait for this server to catch up
 	default:
 		builder = computedCommand(func(state *fsm.State) (fsm.Command, error) {
 			env, err := source.FindEnvironment(state, scope)

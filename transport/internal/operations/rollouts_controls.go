@@ -13,16 +13,8 @@ import (
 // checkControlsIsClear rejects a rollout that would control the default only because its plan names nothing, although a rule has the flag's
 // percentage. It accepts every other command, and a start that fails for another reason.
 func checkControlsIsClear(state *fsm.State, caller auth.Caller, cmd fsm.Command) error {
-	commands := commandsOf(cmd)
-	if len(commands) == 0 {
-		return nil
-	}
-	start, isStart := commands[len(commands)-1].(fsm.StartRollout) // a launch comes last
-	if !isStart || start.Plan == nil || start.Plan.Controls != "" {
-		return nil
-	}
-	env, exists := state.Environment(start.Tenant, start.Environment)
-	if !exists || caller.May(auth.Permission{Verb: start.Verb()}, start.Environment) != nil { // the error reveals the flag's rules
+	start, env, ok := startOf(state, caller, cmd)
+	if !ok || start.Plan.Controls != "" {
 		return nil
 	}
 	record, exists := env.Flag(start.Plan.Flag)

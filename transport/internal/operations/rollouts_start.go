@@ -41,11 +41,13 @@ func (rollouts Rollouts) Start(ctx context.Context, req Request, r *hoistv1.Star
 		return nil, err
 	}
 	start := rolloutStart{StartRollout: c}
-	builder := fixedCommand(c)
-	if r.GetEnable() {
-		builder = computedCommand(func(state *fsm.State) (fsm.Command, error) { return start.enabling(state, req.Caller) })
-	}
-	receipt, err := rollouts.write(ctx, req, builder)
+	// Even a fixed plan needs the current state, to find an abort or a pause.
+	receipt, err := rollouts.write(ctx, req, computedCommand(func(state *fsm.State) (fsm.Command, error) {
+		if r.GetEnable() {
+			return start.enabling(state, req.Caller)
+		}
+		return c, nil
+	}))
 	if err != nil {
 		return nil, err
 	}

@@ -45,7 +45,10 @@ func TestSupersede_ChangesOnlyWhatItNames(t *testing.T) {
 	require.Equal(t, "team", running.BucketBy())
 
 	f.apply(fsm.TransitionRollout{Scope: dev, ID: running.ID, Action: model.RolloutActionAbort})
-	_, err = f.startCheckout(operations.TemplateStart{NoAnalysis: true, Controls: "rule:eu"}, false)
+	confirmed := f.request(f.admin)
+	confirmed.Options = &hoistv1.WriteOptions{Confirmed: true}
+	again := operations.TemplateStart{Flag: "checkout", NoAnalysis: true, Controls: "rule:eu"}
+	_, err = f.Rollouts.StartFromTemplate(t.Context(), confirmed, dev, again, operations.StartOptions{})
 	require.NoError(t, err)
 	require.Equal(t, "team", f.env(dev).LiveRollouts()[0].BucketBy())
 }

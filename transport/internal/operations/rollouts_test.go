@@ -41,7 +41,9 @@ func editedCheckoutPlan(pairs ...string) string {
 
 func startRolloutFromPlan(f *fixture, caller auth.Caller, plan string) string {
 	f.t.Helper()
-	out, err := f.Rollouts.Start(f.t.Context(), f.request(caller), &hoistv1.StartRolloutRequest{Plan: plan})
+	req := f.request(caller)
+	req.Options = &hoistv1.WriteOptions{Confirmed: true} // an earlier rollout may have been aborted
+	out, err := f.Rollouts.Start(f.t.Context(), req, &hoistv1.StartRolloutRequest{Plan: plan})
 	require.NoError(f.t, err)
 	return out.GetRollout().GetId()
 }

@@ -2,6 +2,7 @@ package operations
 
 import (
 	"context"
+	"slices"
 	"strings"
 	"time"
 
@@ -9,6 +10,7 @@ import (
 	"github.com/hoistflags/hoist/fsm/model"
 	"github.com/hoistflags/hoist/internal/format/phrase"
 	"github.com/hoistflags/hoist/transport/internal/problem"
+	"github.com/hoistflags/hoist/transport/internal/warnings"
 )
 
 // This file rejects the writes that need WriteOptions.confirmed.
@@ -17,13 +19,17 @@ import (
 const usageTimeout = 2 * time.Second
 
 // checkConfirmed rejects a write that needs a confirmation and lacks it. built is the write's own command, and shaped the one that would be
-// proposed. A dry run and a change request get warnings instead, for the operator who confirms or approves them.
+// proposed. A dry run gets warnings instead. So does a change request, for its approver, unless it lifts a stop: a repeated job can open a
+// request too.
 func (wr *writer) checkConfirmed(ctx context.Context, w *checkedWrite, p fsm.Proposal, built, shaped fsm.Command) error {
 	o := w.Options
-	if o.GetConfirmed() || o.GetDryRun() || o.GetChangeTitle() != "" || o.GetChangeId() != "" {
+	if o.GetConfirmed() || o.GetDryRun() {
 		return nil
 	}
-	risks := wr.risksToConfirm(ctx, w, p, built, shaped)
+	risks := liftedStops(w, built)
+	if o.GetChangeTitle() == "" && o.GetChangeId() == "" {
+		risks = append(risks, wr.risksToConfirm(ctx, w, p, built, shaped)...)
+	}
 	if len(risks) == 0 {
 		return nil
 	}
@@ -34,14 +40,56 @@ func (wr *writer) checkConfirmed(ctx context.Context, w *checkedWrite, p fsm.Pro
 	if _, err := wr.simulate(ctx, p, shaped, &checkedWrite{}); err != nil {
 		return err
 	}
-	rejection := &model.Error{Kind: model.KindState, Op: built.Verb(), Code: phrase.CodeUnconfirmed, Detail: strings.Join(risks, "; ")}
+	rejection := &model.Error{Kind: model.KindState, Op: built.Verb(), Code: phrase.CodeUnconfirmed}
+	var messages []string
+	for _, risk := range risks {
+		messages = append(messages, risk.Message)
+		if risk.Command != "" {
+			rejection.Command, rejection.Purpose = risk.Command, risk.Remedy
+		}
+	}
+	rejection.Detail = strings.Join(messages, "; ")
 	const advice = "to write it anyway, set write.confirmed, or the header Hoist-Confirm: true"
 	rejection.Boilerplate = []string{"; " + advice}
 	return w.Target.Annotate(problem.WithAdvice(rejection, advice))
 }
 
+// liftedStops describes the abort, the kills or the failed guardrail that a command would override without naming them.
+func liftedStops(w *checkedWrite, cmd fsm.Command) problem.List {
+	env, ok := w.EnvironmentBefore()
+	if !ok {
+		return nil
+	}
+	if aborted := abortedRolloutOf(w.Before, w.Caller, cmd); aborted != nil {
+		return problem.List{warnings.OfAbortedRollout(aborted).WithCommand("to run that rollout again", "hoist rollout retry "+aborted.ID)}
+	}
+	if ship, ok := cmd.(fsm.TransitionExperiment); ok && ship.Action == model.ExperimentShip {
+		return failedGuardrails(env, ship)
+	}
+	if batch, ok := cmd.(fsm.Batch); ok {
+		return warnings.OfSeveralKills(env, batch.Commands)
+	}
+	return nil
+}
+
+// failedGuardrails describes the guardrails that have been proven worse with the shipped variant.
+func failedGuardrails(env *fsm.Environment, ship fsm.TransitionExperiment) (failed problem.List) {
+	x, ok := env.Experiment(ship.Key)
+	if !ok {
+		return nil
+	}
+	arm := slices.IndexFunc(x.Arms, func(a model.ExperimentArm) bool { return a.Variant == ship.Variant })
+	for i := 1; i < len(x.Metrics); i++ { // the first is the primary metric
+		if slices.ContainsFunc(x.Metrics[i].Decisions, func(d model.OutcomeDecision) bool { return d.Worse && d.Arm == arm }) {
+			failed = append(failed, problem.New(problem.UnsafeToShip, "this ships %s, with which guardrail %s is significantly worse",
+				ship.Variant, x.Metrics[i].Metric.Key))
+		}
+	}
+	return failed
+}
+
 // risksToConfirm describes the flags in use that a command removes, and the kills that it weakens.
-func (wr *writer) risksToConfirm(ctx context.Context, w *checkedWrite, p fsm.Proposal, cmd, shaped fsm.Command) (risks []string) {
+func (wr *writer) risksToConfirm(ctx context.Context, w *checkedWrite, p fsm.Proposal, cmd, shaped fsm.Command) (risks problem.List) {
 	env, ok := w.EnvironmentBefore() // a kill or a disable has none
 	if !ok {
 		return nil
@@ -62,15 +110,13 @@ func (wr *writer) risksToConfirm(ctx context.Context, w *checkedWrite, p fsm.Pro
 	}
 	if isUndo {
 		for _, risk := range w.Before.UndoRisksOf(cmd) {
-			risks = append(risks, risk.String())
+			risks = append(risks, problem.New(problem.WeakenedKill, "%s", risk))
 		}
 	}
 	if action != "" {
 		ctx, cancel := context.WithTimeout(ctx, usageTimeout)
 		defer cancel()
-		for _, use := range wr.checker.Impact.InUse(ctx, env, action, removed...) {
-			risks = append(risks, use.Message)
-		}
+		risks = append(risks, wr.checker.Impact.InUse(ctx, env, action, removed...)...)
 	}
 	return risks
 }

@@ -278,7 +278,7 @@ func TestRepeatedWrite_KillReportsNoEarlierGuard(t *testing.T) {
 	for _, flags := range []operations.Selection{{Key: "pay"}, {Keys: []string{"pay"}}} {
 		out, err := f.Items.Kill(t.Context(), f.request(f.admin), dev, flags, "incident")
 		require.NoError(t, err)
-		require.Empty(t, out.GetReceipt().GetWarnings())
+		requireLines(t, 0, out.GetReceipt().GetWarnings(), "guard")
 	}
 }
 

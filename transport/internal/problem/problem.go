@@ -73,7 +73,9 @@ const (
 	NeedsApproval Code = "needs-approval"        // an operator's rollback of a promotion was only requested
 
 	AnonymousTarget  Code = "anonymous-target"        // a route's requests without a user move, or stay at a target with 0 %
-	AbortedBefore    Code = "aborted-before"          // the last rollout of the same candidate was aborted
+	AbortedBefore    Code = phrase.CodeAbortedBefore  // the last rollout of the same candidate was aborted
+	AlreadyKilled    Code = "already-killed"          // a bulk kill selects flags that another write has killed
+	SeveralKills     Code = phrase.CodeSeveralKills   // an unkill ends the kills of several writes
 	DuringFreeze     Code = "during-freeze"           // the write can give a frozen flag to more users
 	RejectedBefore   Code = "rejected-before"         // a request repeats an edit that a reviewer has rejected
 	DiffersFromFiles Code = "differs-from-files"      // a FlagSet that does not keep drift will overwrite the write

@@ -23,13 +23,13 @@ const experimentPath = "/api/v1/experiments"
 type experimentAPI struct{ ops operations.Experiments }
 
 func (a experimentAPI) routes() []rest.Route {
-	experiments := resource[model.ExperimentPlan, experimentBody]{
+	experiments := resource[experimentPlanBody, experimentBody]{
 		path: experimentPath, putVerb: fsm.PutExperiment{}.Verb(), deleteVerb: fsm.DeleteExperiment{}.Verb(),
-		key:  func(p *model.ExperimentPlan) *string { return &p.Key },
+		key:  func(p *experimentPlanBody) *string { return &p.Key },
 		list: a.listBodies, get: a.getBody,
-		put: func(ctx context.Context, req operations.Request, scope model.Scope, plan *model.ExperimentPlan) (*rest.Reply, error) {
-			receipt, err := a.ops.Put(ctx, req, scope, plan)
-			return a.replyExperiment(scope, plan.Key, receipt, err)
+		put: func(ctx context.Context, req operations.Request, scope model.Scope, in *experimentPlanBody) (*rest.Reply, error) {
+			receipt, err := a.ops.Put(ctx, req, scope, in.plan())
+			return a.replyExperiment(scope, in.Key, receipt, err)
 		},
 		remove: func(ctx context.Context, req operations.Request, r *rest.Call) (*hoistv1.Receipt, error) {
 			return a.ops.Delete(ctx, req, r.Scope, r.Key)
@@ -41,9 +41,33 @@ func (a experimentAPI) routes() []rest.Route {
 			auth.Permission{Verb: fsm.TransitionExperiment{Action: model.ExperimentPause}.Verb()}, a.act))
 }
 
+// experimentPlanBody is the definition of an experiment.
+type experimentPlanBody struct {
+	model.ExperimentPlan
+	// Whether the experiment pauses when a metric in `guardrails` is significantly worse than in the control. Default: true.
+	PauseOnGuardrail *bool `json:"pauseOnGuardrail,omitzero"`
+}
+
+func experimentPlanBodyOf(p model.ExperimentPlan) experimentPlanBody {
+	body := experimentPlanBody{ExperimentPlan: p}
+	if len(p.Guardrails) > 0 {
+		body.PauseOnGuardrail = &p.PauseOnGuardrail
+	}
+	return body
+}
+
+func (b *experimentPlanBody) plan() *model.ExperimentPlan {
+	p := b.ExperimentPlan
+	p.PauseOnGuardrail = len(p.Guardrails) > 0
+	if b.PauseOnGuardrail != nil {
+		p.PauseOnGuardrail = *b.PauseOnGuardrail
+	}
+	return &p
+}
+
 // experimentBody is an experiment. Times are RFC 3339 in UTC, and are omitted until they occur.
 type experimentBody struct {
-	model.ExperimentPlan
+	experimentPlanBody
 	Environment string                `json:"environment"`
 	State       model.ExperimentState `json:"state"`
 	Winner      string                `json:"winner,omitempty"` // Variant that all users get after completion.
@@ -65,15 +89,15 @@ type experimentBody struct {
 
 func (a experimentAPI) body(state *fsm.State, env *fsm.Environment, x *model.Experiment, at *rest.Position) (experimentBody, error) {
 	out := experimentBody{
-		ExperimentPlan: x.ExperimentPlan,
-		Environment:    env.Key(),
-		State:          x.State,
-		Winner:         x.Winner,
-		Reason:         x.Why,
-		CreatedBy:      actorBodyOf(x.By),
-		CreatedAt:      operations.TimeText(x.CreatedAt),
-		StartedAt:      operations.TimeText(x.StartedAt),
-		Since:          operations.TimeText(x.Since),
+		experimentPlanBody: experimentPlanBodyOf(x.ExperimentPlan),
+		Environment:        env.Key(),
+		State:              x.State,
+		Winner:             x.Winner,
+		Reason:             x.Why,
+		CreatedBy:          actorBodyOf(x.By),
+		CreatedAt:          operations.TimeText(x.CreatedAt),
+		StartedAt:          operations.TimeText(x.StartedAt),
+		Since:              operations.TimeText(x.Since),
 
 		ObjectRevision: x.Revision,
 		Moves:          x.State.Allowed(),

@@ -79,7 +79,7 @@ func bodyTypes() map[string]any {
 
 		"NewNotificationTarget": newTargetRequest{}, "NotificationTargetUpdate": targetUpdateRequest{},
 
-		"Experiment": experimentBody{}, "ExperimentList": rest.List[experimentBody]{}, "ExperimentPlan": model.ExperimentPlan{},
+		"Experiment": experimentBody{}, "ExperimentList": rest.List[experimentBody]{}, "ExperimentPlan": experimentPlanBody{},
 		"ExperimentMove": experimentActionRequest{}, "Events": eventBatch{}, "EventUnits": units{},
 		"Metric": metricBody{}, "MetricList": rest.List[metricBody]{}, "MetricPlan": model.OutcomeMetric{},
 		"MetricCounters": model.Counters{},

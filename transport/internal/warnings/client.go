@@ -82,7 +82,7 @@ func (checker *Checker) clientWarnings(ctx context.Context, w *Write) problem.Li
 		return slices.Concat(
 			rejectedEditWarnings(after, c),
 			duplicateWarnings(after, c, w.Receipt),
-			checker.shipWarnings(w.After, after, c),
+			checker.shipWarnings(w.After, after, c.Commands()),
 			markInformational(previewWarnings(ctx, w.Preview.Of(w.After, after, c), check, w.After), after, intent),
 		)
 	}
@@ -90,8 +90,10 @@ func (checker *Checker) clientWarnings(ctx context.Context, w *Write) problem.Li
 	var shipped problem.List
 	if ok {
 		if authors = c.Authors(); c.Executed > 0 && c.Executed == c.Revision { // this write applied it
-			shipped = checker.shipWarnings(w.After, after, c)
+			shipped = checker.shipWarnings(w.After, after, c.Commands())
 		}
+	} else if w.ship != nil {
+		shipped = checker.shipWarnings(w.After, before, []fsm.Command{w.ship})
 	}
 	found := check(ctx, w.After, impact.Write{
 		Before: before, After: after, Revision: w.Receipt.GetRevision(), Authors: authors, ItemEffect: w.ItemEffect(),
@@ -128,14 +130,14 @@ func (checker *Checker) Review(ctx context.Context, preview *changereview.Previe
 			Action: fsm.ChangeActionApply,
 		}
 		notes := scheduleNotesOf(state, apply)
-		warnings = slices.Concat(undoWarnings(state.UndoRisksOf(apply)), notes.resumed, notes.stopped)
+		warnings = slices.Concat(undoWarnings(state.UndoRisksOf(apply)), OfSeveralKills(env, c.Commands()), notes.resumed, notes.stopped)
 	}
 	warnings = append(previewDriftWarnings(preview, maxReviewedDrift), warnings...)
 	warnings = slices.Concat(
 		previewFailureWarnings(preview),
 		rejectedEditWarnings(env, c),
 		warnings,
-		checker.shipWarnings(state, env, c),
+		checker.shipWarnings(state, env, c.Commands()),
 		markInformational(
 			previewWarnings(ctx, preview, withFlagWarnings(checker.Impact.Review), state),
 			env,

@@ -24,30 +24,33 @@ func startWarnings(edit flagEdit) (warnings problem.List) {
 	return warnings
 }
 
-// previousRolloutWarning reports that the last rollout of the same target was aborted, or that r supersedes it without keeping its users.
+// previousRolloutWarning reports that r repeats an aborted rollout, or supersedes one without keeping its users.
 func previousRolloutWarning(before *fsm.Environment, r *model.Rollout) problem.List {
-	var last *model.Rollout
-	for _, other := range before.Rollouts() {
-		isSameRelease := other.Flag == r.Flag && other.Controls == r.Controls && other.Plan().Target.Equal(r.Plan().Target)
-		if isSameRelease && (last == nil || other.Revision > last.Revision) {
-			last = other
+	if aborted := before.AbortedRollout(r.Plan()); aborted != nil {
+		return problem.List{OfAbortedRollout(aborted)}
+	}
+	for _, old := range before.LiveRollouts() {
+		isSameRelease := old.Flag == r.Flag && old.Controls == r.Controls && old.Plan().Target.Equal(r.Plan().Target)
+		if lost := describeLostUsers(old, r); isSameRelease && old.Phase.Live() && lost != "" {
+			warning := problem.New(problem.Reassigned, "this does not continue rollout %s, so %s lose its candidate", old.ID, lost)
+			return problem.List{warning.About(model.ObjectRollout, old.ID)}
 		}
 	}
-	var warning problem.Problem
-	switch {
-	case last == nil:
-		return nil
-	case last.Phase == model.PhaseAborted && (last.Kept == nil || r.Split == nil): // otherwise it continues a partial abort
-		byWhom := strings.TrimSuffix(strings.TrimPrefix(sentence.Rollout(last, sentence.Hindrances{}), "Aborted "), ".")
-		warning = problem.New(problem.AbortedBefore, "this repeats rollout %s, which was aborted at %s %s",
-			last.ID, problem.TimeText(last.EndedAt), byWhom).WithTime(last.EndedAt)
-	case last.Phase.Live() && describeLostUsers(last, r) != "":
-		warning = problem.New(problem.Reassigned, "this does not continue rollout %s, so %s lose its candidate",
-			last.ID, describeLostUsers(last, r))
-	default:
-		return nil
-	}
-	return problem.List{warning.About(model.ObjectRollout, last.ID)}
+	return nil
+}
+
+// OfAbortedRollout reports that a start repeats an aborted rollout.
+func OfAbortedRollout(r *model.Rollout) problem.Problem {
+	end := sentence.EndEvent(r)
+	return problem.New(problem.AbortedBefore, "this repeats rollout %s, which was aborted %s",
+		r.ID, describeAuthor(end.Actor, r.EndedAt, end.Why)).WithTime(r.EndedAt).About(model.ObjectRollout, r.ID)
+}
+
+// DescribePause states who has paused a rollout, when and why. The rollout must have a manual pause.
+func DescribePause(r *model.Rollout) string {
+	waits := r.Waiting()
+	pause := waits[slices.IndexFunc(waits, func(w model.Wait) bool { return w.Reason == model.ReasonManual })]
+	return fmt.Sprintf("rollout %s was paused at %s %s", r.ID, r.Weight, describeAuthor(pause.By, pause.Since, pause.Why))
 }
 
 // describeLostUsers names the users of a superseded rollout whom its successor does not serve at first, or returns "".

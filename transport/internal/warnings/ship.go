@@ -8,9 +8,9 @@ import (
 	"github.com/hoistflags/hoist/transport/internal/problem"
 )
 
-// shipWarnings returns why the variants that a change request ships are not safe to ship. They do not prevent applying it.
-func (checker *Checker) shipWarnings(state *fsm.State, env *fsm.Environment, c *fsm.Change) (warnings problem.List) {
-	for _, command := range c.Commands() {
+// shipWarnings returns why the variants that the commands ship are not safe to ship.
+func (checker *Checker) shipWarnings(state *fsm.State, env *fsm.Environment, commands []fsm.Command) (warnings problem.List) {
+	for _, command := range commands {
 		ship, ok := command.(fsm.TransitionExperiment)
 		if !ok || ship.Action != model.ExperimentShip || checker.Analyzer == nil {
 			continue

@@ -53,7 +53,8 @@ type commandSummary struct {
 	commandWarnings   problem.List // follow from the command alone
 	urgentWarnings    problem.List // replace the checks against clients
 	schedules         scheduleNotes
-	rollsBack         string // the ID of the promotion whose rollback the command performs or requests
+	ship              fsm.Command // the command, if it ships a variant of an experiment
+	rollsBack         string      // the ID of the promotion whose rollback the command performs or requests
 }
 
 // SetCommand notes what the checks need to know about a command that was built from a state.
@@ -84,6 +85,12 @@ func (w *Write) SetCommand(state *fsm.State, cmd fsm.Command) {
 	}
 	w.commandWarnings = freezeRevisionWarning(cmd, w.Options != nil && w.Options.ExpectedRevision != nil)
 	w.commandWarnings = append(w.commandWarnings, endDateWarnings(state, cmd, w.Options.GetStartAt())...)
+	if env, ok := w.EnvironmentBefore(); ok && isBatch {
+		w.commandWarnings = append(w.commandWarnings, OfSeveralKills(env, batch.Commands)...)
+	}
+	if ship, ok := cmd.(fsm.TransitionExperiment); ok && ship.Action == model.ExperimentShip {
+		w.ship = ship
+	}
 	if !w.IsRevert {
 		w.commandWarnings, w.schedules = append(w.commandWarnings, undoWarnings(state.UndoRisksOf(cmd))...), scheduleNotesOf(state, cmd)
 	}

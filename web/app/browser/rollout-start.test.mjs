@@ -144,5 +144,5 @@ test("rollout screen: one Next step leaves the weight of the split", async (t) =
   await button(page, "Abort").click();
   await abort(page);
   await page.goto(`${hoist.url}/ui/?env=dev&start=merged`);
-  await page.getByText(/which was aborted at .* by admin/).waitFor();
+  await page.getByText(/which was aborted by admin at /).waitFor();
 });

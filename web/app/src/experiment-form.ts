@@ -65,14 +65,15 @@ export function formOf(x: ExperimentJson = {}): ExperimentForm {
     controls = "",
     metric = "",
     guardrails = [],
-    pauseOnGuardrail = false,
+    continueOnGuardrail = false,
     group = "",
     splitBy = "",
     plannedEnd = false,
     covariate = "",
   } = x;
   return {
-    ...{ key, name, hypothesis, controls, metric, guardrails, pauseOnGuardrail, group, splitBy, plannedEnd, covariate },
+    ...{ key, name, hypothesis, controls, metric, guardrails, group, splitBy, plannedEnd, covariate },
+    pauseOnGuardrail: !continueOnGuardrail,
     variants: x.arms?.map((a) => a.variant ?? ""),
     weights: new Map(x.arms?.map((a) => [a.variant ?? "", String(a.weight)])),
     traffic: String(x.groupShare ?? 100),
@@ -140,7 +141,7 @@ export function readForm(
     ...{ splitBy: form.splitBy.trim(), covariate: form.covariate.trim(), plannedUsers: Number(planned), plannedEnd: form.plannedEnd },
     minDuration: form.minDuration.trim(),
     groupShare: group ? traffic : 0,
-    pauseOnGuardrail: form.pauseOnGuardrail && guardrails.length > 0,
+    continueOnGuardrail: !form.pauseOnGuardrail && guardrails.length > 0,
   };
   return { experiment, errors };
 }

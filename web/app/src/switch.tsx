@@ -3,12 +3,12 @@ import { signal } from "@preact/signals";
 import type { ProblemJson, ReceiptJson } from "./api/hoist/v1/common_pb";
 import type { FlagJson, FlagStateJson } from "./api/hoist/v1/flag_pb";
 import { counted } from "./format";
-import { actorName, Icon, When } from "./parts/basics";
+import { actorName, Fact, Icon, When } from "./parts/basics";
 import { causeText, openDialog } from "./parts/dialog";
 import { LoadState } from "./parts/load-state";
 import { PagedNames } from "./parts/paged";
 import { plannedChangesOf, PlannedList } from "./parts/planned";
-import { asSentence, warningsOf } from "./problems";
+import { asSentence, describeWarning, warningsOf } from "./problems";
 import { actionLabel, riskOf } from "./risk";
 import { namingFlags, WriteEffect } from "./screens/effect";
 import { useTimeline } from "./screens/timeline";
@@ -179,11 +179,20 @@ export function AfterUnkill({ env, flag }: { env: string; flag: string }) {
 }
 
 /** AfterBulkUnkill is AfterUnkill for several flags. Their planned changes are on their own screens. */
-function AfterBulkUnkill({ env, keys }: { env: string; keys: string[] }) {
+function AfterBulkUnkill({ env, keys, severalKills }: { env: string; keys: string[]; severalKills: ProblemJson[] }) {
   const edited = keys.filter((key) => editedDuringKill(env, key));
   return (
     <>
       <SelectedFlags keys={keys} />
+      {severalKills.length > 0 && (
+        <ul class="facts">
+          {severalKills.map((warning) => (
+            <Fact key={warning.message} icon="warn">
+              {describeWarning(warning)}
+            </Fact>
+          ))}
+        </ul>
+      )}
       {edited.length > 0 && (
         <p class="note loud">
           <Icon name="warn" />
@@ -214,6 +223,7 @@ export function unkill(env: string, keys: string[], { done }: BulkOptions = {}):
     warnings.value = warningsOf(written.receipt);
     return isBulk ? namingFlags(written) : written;
   };
+  const severalKills = () => warnings.value.filter((w) => w.code === "several-kills");
   const risk = () => keys.map((key) => riskOf({ status: "off" }, editedDuringKill(env, key)?.flag ?? {}, warnings.value)).find(Boolean);
   openDialog({
     title: `Unkill ${subject}?`,
@@ -221,7 +231,8 @@ export function unkill(env: string, keys: string[], { done }: BulkOptions = {}):
     text: proposes
       ? `This opens a change request. ${isBulk ? "The flags stay" : "The flag stays"} killed in ${env} until ${needsOperator ? "an operator has approved it" : "the request is approved and applied"}.`
       : `This takes effect in ${env} immediately.`,
-    more: () => (isBulk ? <AfterBulkUnkill env={env} keys={keys} /> : <AfterUnkill env={env} flag={subject} />),
+    more: () =>
+      isBulk ? <AfterBulkUnkill env={env} keys={keys} severalKills={severalKills()} /> : <AfterUnkill env={env} flag={subject} />,
     field: { label: "Reason" },
     get action() {
       return actionLabel("Unkill", risk(), proposes);
@@ -230,7 +241,8 @@ export function unkill(env: string, keys: string[], { done }: BulkOptions = {}):
       return Boolean(risk());
     },
     act: async (comment) => {
-      const { state, receipt } = await write("FlagService/Unkill", { ...request, write: { comment } }, proposal);
+      const confirmed = severalKills().length > 0;
+      const { state, receipt } = await write("FlagService/Unkill", { ...request, write: { comment, confirmed } }, proposal);
       cacheFlag(env, state);
       reportWrite(receipt, `${subject} ${isBulk ? "are" : "is"} unkilled in ${env}.`);
       done?.();

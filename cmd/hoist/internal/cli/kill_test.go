@@ -124,7 +124,7 @@ func TestFlagKill_NamesAbortedRollout(t *testing.T) {
 	startDevServer(t)
 	mustRun(t, "flag", "create", "beta", "--default", "off", "--enabled")
 	for _, kill := range [][]string{{"flag", "kill", "beta"}, {"flag", "kill", "--all"}} {
-		id := strings.Fields(mustRun(t, "rollout", "start", "-f", writeBetaPlanFile(t, tenPercentPlan)))[1]
+		id := strings.Fields(mustRun(t, "rollout", "start", "--yes", "-f", writeBetaPlanFile(t, tenPercentPlan)))[1]
 		aborted := "rollout " + id + " of flag beta is aborted"
 		mustRunWithStderr(t, aborted, append(kill, "--dry-run")...)
 		require.Equal(t, 1, strings.Count(mustRunWithStderr(t, aborted, kill...).Stderr, "aborted"), "an earlier rollout is not named")

@@ -29,10 +29,10 @@ func TestRolloutStart_NoticesAnEarlierAbort(t *testing.T) {
 	require.Contains(t, outputOf(t, start), "keeping the users")
 
 	outputOf(t, "rollout abort search --reason corrupts-totals")
-	const abort = `was aborted at .* by \w+: “corrupts-totals”`
-	require.Regexp(t, abort, outputOf(t, start+" --change Again"))
+	const abort = `was aborted by \w+ at .* \(“corrupts-totals”\)`
+	require.Regexp(t, abort, outputOf(t, start+" --change Again --yes"))
 	require.Regexp(t, abort, outputOf(t, "change get "+mustRun(t, "change", "list", "--open", "-o", "name")))
-	require.Regexp(t, abort, outputOf(t, start))
+	require.Regexp(t, abort, outputOf(t, start+" --yes"))
 }
 
 func TestRolloutAbort_AdvisesMovingOnlyTheRemainingUsers(t *testing.T) {

@@ -253,7 +253,7 @@ func TestChangeApply_ReturnsResultOfRollout(t *testing.T) {
 	mustFail(t, failure.ExitRolledBack, "aborted", append(apply, "--wait")...)
 
 	start = startWithHold("1s")
-	id := requestChange(t, start...)
+	id := requestChange(t, append(start, "--yes")...)
 	for range 2 {
 		mustRunWithStderr(t, "completed", "change", "apply", id, "--wait", "--token", ci)
 	}

@@ -35,7 +35,6 @@ func TestRolloutAbort_KeepsAPercentageAcrossAnApply(t *testing.T) {
 	require.Contains(t, aborted, "no metric watches")
 	mustRun(t, "apply", file)
 	require.Contains(t, outputOf(t, "rollout status search"), "aborted at 10%")
-	require.NotContains(t, outputOf(t, "rollout start search --no-analysis --dry-run"), "this repeats")
 	outputOf(t, regexp.MustCompile(`rollout retry \S+`).FindString(aborted))
 	require.Contains(t, outputOf(t, "rollout start search --supersede --steps 10,50,100"), "--to PERCENT")
 }

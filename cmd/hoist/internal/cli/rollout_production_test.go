@@ -93,7 +93,7 @@ func TestRolloutHints_WorkAsPrintedInProduction(t *testing.T) {
 	p.followHint("rollout status beta --wait", "flag kill")
 	p.requireServed("off")
 	p.followHint(start+" --change Again", "flag unkill")
-	p.followHint(start, "rollout start")
+	p.followHint(start+" --yes", "rollout start")
 
 	plan := writeBetaPlanFile(t, "steps: [setWeight: 100, hold: {}]\nanalysis: none\n")
 	p.followHint("rollout start --supersede "+plan, "rollout start")

@@ -48,7 +48,7 @@ func TestRolloutRetry_WaitsForResult(t *testing.T) {
 	require.Contains(t, got.Stdout, `"receipt"`)
 
 	mustRun(t, "rollout", "abort", id)
-	mustRun(t, "rollout", "start", "-f", writeBetaPlanFile(t, "steps: [{setWeight: 10}, {hold: 1h}]\nanalysis: none\n"))
+	mustRun(t, "rollout", "start", "--yes", "-f", writeBetaPlanFile(t, "steps: [{setWeight: 10}, {hold: 1h}]\nanalysis: none\n"))
 	mustRun(t, "rollout", "abort", "beta")
 	mustFail(t, failure.ExitTimeout, "the rollout continues", "rollout", "retry", "beta", "--wait", "--timeout", "3s")
 }
@@ -111,7 +111,7 @@ func TestRolloutStart_ExitCodes(t *testing.T) {
 	mustRun(t, "env", "unfreeze")
 	mustFail(t, failure.ExitUsage, "/steps/0/setWeight", "rollout", "start", "-f", writeBetaPlanFile(t, "steps: [{setWeight: 200}]\n"))
 
-	out := mustRun(t, "rollout", "start", "-f", slow, "-o", "json")
+	out := mustRun(t, "rollout", "start", "-f", slow, "-o", "json", "--yes")
 	require.Regexp(t, `"phase": "(progressing|holding)"`, out, "it is shown as it is by now")
 	id := strings.Fields(mustRun(t, "rollout", "list", "--live", "-o", "name"))[0]
 	require.Contains(t, mustRun(t, "rollout", "status", id), "hold 1h0m0s")

@@ -15,7 +15,7 @@ func TestRollout_IsNamedByItsFlag(t *testing.T) {
 	mustFail(t, failure.ExitNotFound, "no such rollout", "rollout", "status", "beta")
 	plan := writeBetaPlanFile(t, "steps: [{setWeight: 10}, {hold: 1h}]\nanalysis: none\n")
 	for range 2 {
-		mustRun(t, "rollout", "start", "-f", plan)
+		mustRun(t, "rollout", "start", "-f", plan, "--yes")
 		id := strings.TrimSpace(mustRun(t, "rollout", "list", "--live", "-o", "name"))
 		require.Contains(t, mustRun(t, "rollout", "abort", "beta", "--reason", "test"), "rollout "+id+" aborted")
 		require.Equal(t, id, jsonField(t, mustRun(t, "rollout", "get", "beta"), "id"), "the newest one, if none is live")

@@ -108,10 +108,10 @@ func TestRolloutStart_Config(t *testing.T) {
 	require.Contains(t, started.Stderr, "without targetingKey in their context get the new value only at the completion")
 	require.Contains(t, mustRun(t, "eval", "limit"), "stable")
 	require.Contains(t, mustRun(t, "flag", "kill", "limit"), "rollout of config limit in dev aborted")
-	mustRun(t, start...)
+	mustRun(t, append(start, "--yes")...)
 	require.Contains(t, mustRun(t, "flag", "kill", "--tag", "search"), "limit")
 
-	id := strings.Fields(mustRun(t, start...))[1]
+	id := strings.Fields(mustRun(t, append(start, "--yes")...))[1]
 	require.Regexp(t, `stable → candidate \("?30"?\)`, mustRun(t, "rollout", "status", id))
 	mustRun(t, "rollout", "promote", id, "--full", "--reason", "verified")
 	require.Contains(t, mustRun(t, "export"), `value: "30"`)

@@ -12,6 +12,7 @@ import (
 
 	"github.com/hoistflags/hoist/cmd/hoist/internal/failure"
 	"github.com/hoistflags/hoist/cmd/hoist/internal/output"
+	hoistv1 "github.com/hoistflags/hoist/transport/api/hoist/v1"
 )
 
 // Confirming adds --yes to a write command. question completes "do not ask before".
@@ -20,10 +21,31 @@ func Confirming(c *cobra.Command, question string) *cobra.Command {
 	return c
 }
 
+// PrepareConfirmation notes whether a command has --yes, and whom Confirm can ask. Commands that Changing has set up need not call it.
+func (a *App) PrepareConfirmation(cmd *cobra.Command, w *Writing) {
+	w.confirmed, _ = cmd.Flags().GetBool("yes") // false for a command without that option
+	w.terminal = a.Terminal(cmd)
+}
+
 // Confirm returns nil if the caller accepts a risk of a write: with --yes, or at the terminal. A script without --yes gets the risk as an
 // error. A dry run only prints it.
 func (a *App) Confirm(ctx context.Context, w *Writing, risk string) error {
-	const try = "the same command with --yes"
+	return a.confirm(ctx, w, risk, withYes)
+}
+
+const withYes = "the same command with --yes"
+
+// confirmRejected is Confirm for a write that the server has rejected as unconfirmed. The server may name a command to use instead.
+func (a *App) confirmRejected(ctx context.Context, w *Writing, rejection *hoistv1.Problem) error {
+	try := withYes
+	if instead := rejection.GetCommand(); instead != "" {
+		instead += " -e " + output.ShellWord(rejection.GetEnvironment()) + a.Target.Options
+		try = failure.Step(instead, rejection.GetRemedy()+"; or "+withYes)
+	}
+	return a.confirm(ctx, w, output.WithLocalTimes(output.Escaped(rejection.GetMessage(), ""), rejection.GetTimes()), try)
+}
+
+func (a *App) confirm(ctx context.Context, w *Writing, risk, try string) error {
 	if w.terminal == nil && !w.confirmed && !w.DryRun {
 		return &failure.Error{Code: failure.ExitConflict, Message: risk + "; nothing was written", Try: try}
 	}

@@ -117,8 +117,7 @@ func (a *App) addWriteOptions(c *cobra.Command, sends fsm.Command) (*cobra.Comma
 			return failure.Usage(cmd, "--replace-change requires --edit-change ID")
 		}
 		w.Conditional = cmd.Flags().Changed("if-revision")
-		w.confirmed, _ = f.GetBool("yes") // false for a command without that option
-		w.terminal = a.Terminal(cmd)
+		a.PrepareConfirmation(cmd, w)
 		a.Target.Linearizable = true // the write may be computed from what the command reads first
 		return inner(cmd, args)
 	}
@@ -210,7 +209,7 @@ func Send[T writeResponse](
 	}
 	done, err := send(w.options())
 	if failure.DetailCode(err) == phrase.CodeUnconfirmed {
-		if err := a.Confirm(ctx, w, output.Escaped(client.Info(err).GetDetail().GetMessage(), "")); err != nil {
+		if err := a.confirmRejected(ctx, w, client.Info(err).GetDetail()); err != nil {
 			return none, err
 		}
 		options := w.options()
@@ -236,7 +235,10 @@ func (a *App) noteRetries(err error) {
 }
 
 // confirmedCodes are the warnings that repeat what the server has asked the operator.
-var confirmedCodes = []string{phrase.CodeInUse, phrase.CodePossiblyInUse, phrase.CodeUsageUnknown, phrase.CodeWeakenedKill}
+var confirmedCodes = []string{
+	phrase.CodeInUse, phrase.CodePossiblyInUse, phrase.CodeUsageUnknown, phrase.CodeWeakenedKill, phrase.CodeAbortedBefore,
+	phrase.CodeSeveralKills,
+}
 
 // NoteReceipt prints the effect and the warnings of a write.
 func (a *App) NoteReceipt(w *Writing, done writeResponse) {

@@ -186,8 +186,9 @@ type WriteOptions struct {
 	Guard string `protobuf:"bytes,30,opt,name=guard,proto3" json:"guard,omitempty"`
 	// The template whose global metrics the guard measures. Empty selects the policy's guard template, or else the default template.
 	GuardTemplate string `protobuf:"bytes,31,opt,name=guard_template,json=guardTemplate,proto3" json:"guard_template,omitempty"`
-	// Confirms a write that is otherwise rejected with the problem code "unconfirmed": it deletes or archives a flag that may be in use, or
-	// restores a version that serves what a kill has turned off.
+	// Confirms a write that is otherwise rejected with the problem code "unconfirmed": it deletes or archives a flag that may be in use,
+	// restores a version that serves what a kill has turned off, ends the kills of several writes, starts a candidate whose rollout was
+	// aborted, or ships a treatment whose guardrail has failed.
 	Confirmed     bool `protobuf:"varint,32,opt,name=confirmed,proto3" json:"confirmed,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache

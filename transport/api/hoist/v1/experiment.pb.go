@@ -73,8 +73,11 @@ type Experiment struct {
 	Covariate string `protobuf:"bytes,25,opt,name=covariate,proto3" json:"covariate,omitempty"`
 	// At most three context attributes by which the results are broken down.
 	Breakdown []string `protobuf:"bytes,26,rep,name=breakdown,proto3" json:"breakdown,omitempty"`
-	// Pauses the experiment when a guardrail is proven worse, once per guardrail and treatment.
+	// The experiment pauses when a guardrail is proven worse, once per guardrail and treatment. A write need not set it, because that is
+	// the default.
 	PauseOnGuardrail bool `protobuf:"varint,40,opt,name=pause_on_guardrail,json=pauseOnGuardrail,proto3" json:"pause_on_guardrail,omitempty"`
+	// A guardrail that is proven worse only sends a notification. It excludes pause_on_guardrail.
+	ContinueOnGuardrail bool `protobuf:"varint,42,opt,name=continue_on_guardrail,json=continueOnGuardrail,proto3" json:"continue_on_guardrail,omitempty"`
 	// The running time, such as 7d, whose users must be counted before a treatment is called better or within a margin. Pauses do not
 	// count. Harm is reported at any time. Empty: none.
 	MinDuration   string `protobuf:"bytes,41,opt,name=min_duration,json=minDuration,proto3" json:"min_duration,omitempty"`
@@ -297,6 +300,13 @@ func (x *Experiment) GetBreakdown() []string {
 func (x *Experiment) GetPauseOnGuardrail() bool {
 	if x != nil {
 		return x.PauseOnGuardrail
+	}
+	return false
+}
+
+func (x *Experiment) GetContinueOnGuardrail() bool {
+	if x != nil {
+		return x.ContinueOnGuardrail
 	}
 	return false
 }
@@ -2705,7 +2715,7 @@ var File_hoist_v1_experiment_proto protoreflect.FileDescriptor
 
 const file_hoist_v1_experiment_proto_rawDesc = "" +
 	"\n" +
-	"\x19hoist/v1/experiment.proto\x12\bhoist.v1\x1a\x1fgoogle/protobuf/timestamp.proto\x1a\x15hoist/v1/common.proto\"\xb5\a\n" +
+	"\x19hoist/v1/experiment.proto\x12\bhoist.v1\x1a\x1fgoogle/protobuf/timestamp.proto\x1a\x15hoist/v1/common.proto\"\xe9\a\n" +
 	"\n" +
 	"Experiment\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x12\n" +
@@ -2744,7 +2754,8 @@ const file_hoist_v1_experiment_proto_rawDesc = "" +
 	"plannedEnd\x12\x1c\n" +
 	"\tcovariate\x18\x19 \x01(\tR\tcovariate\x12\x1c\n" +
 	"\tbreakdown\x18\x1a \x03(\tR\tbreakdown\x12,\n" +
-	"\x12pause_on_guardrail\x18( \x01(\bR\x10pauseOnGuardrail\x12!\n" +
+	"\x12pause_on_guardrail\x18( \x01(\bR\x10pauseOnGuardrail\x122\n" +
+	"\x15continue_on_guardrail\x18* \x01(\bR\x13continueOnGuardrail\x12!\n" +
 	"\fmin_duration\x18) \x01(\tR\vminDuration\"A\n" +
 	"\rExperimentArm\x12\x18\n" +
 	"\avariant\x18\x01 \x01(\tR\avariant\x12\x16\n" +

@@ -86,9 +86,10 @@ export function confirmMove(x: ExperimentJson, name: Move, then?: (x: Experiment
     more: name === "ship" ? () => <ShipChoice x={x} chosen={best} /> : undefined,
     action: proposes ? "Propose" : q.action,
     act: async (reason) => {
+      const confirmed = x.results?.blockers?.some((b) => b.variant === best.value && b.code === "guardrail_worse"); // the dialog shows it
       const moved = await write(
         "ExperimentService/Move",
-        { ...request(), reason, write: { comment: reason } },
+        { ...request(), reason, write: { comment: reason, confirmed } },
         `${q.action}: ${displayName(x)}`,
       );
       if (!showProposal(moved.receipt)) {

@@ -1,6 +1,7 @@
 // Replaces the content of a change request with the same writes, based on the current versions. That resolves its conflicts.
 // The writes of a request that has ended go into a new request.
-import { api, isNotFound } from "../api";
+import { signal } from "@preact/signals";
+import { api, isNotFound, isUnconfirmed } from "../api";
 import type { ChangedItemJson, ChangeJson } from "../api/hoist/v1/change_pb";
 import type { FlagJson } from "../api/hoist/v1/flag_pb";
 import { decodeRecord } from "../diff";
@@ -14,7 +15,7 @@ import { type Proposal, showProposal, write, type Written } from "../write";
 import { withRemovedEnds } from "../draft-edits";
 
 interface RebuiltWrite {
-  send: (proposal: Proposal) => Promise<Written>;
+  send: (proposal: Proposal, confirmed: boolean) => Promise<Written>;
   /** The later edits that the write undoes. */
   overwrites?: string[];
 }
@@ -102,13 +103,16 @@ function rebuilder(
     return () => ({ send: (p) => write("FlagService/Unkill", target, p) });
   }
   if (item.kind === "experiment" && move) {
-    return () => ({ send: (p) => write("ExperimentService/Move", { ...target, move, variant, reason }, p) });
+    return () => ({
+      send: (p, confirmed) => write("ExperimentService/Move", { ...target, move, variant, reason, write: { confirmed } }, p),
+    });
   }
   const rollout = rolloutOf(item, items);
   if (rollout) {
     const enable = startsFirst(item, items) && rollout.controlsDefault && Boolean(rollout.after?.enabled) && !rollout.before?.enabled;
     return () => ({
-      send: (p) => write("RolloutService/Start", { environment, plan: JSON.stringify(rollout.plan), enable, supersede }, p),
+      send: (p, confirmed) =>
+        write("RolloutService/Start", { environment, plan: JSON.stringify(rollout.plan), enable, supersede, write: { confirmed } }, p),
     });
   }
   if (item.kind === "rollout" && item.change !== "added" && move) {
@@ -134,19 +138,25 @@ export async function proposeAgain(change: ChangeJson, done: () => void): Promis
     : `A new request is opened, based on ${versions}.`;
   let id = request?.id ?? "";
   let sent = 0;
+  const confirms = signal(false); // the dialog shows the risk for which the next write was rejected
   openDialog({
     title: "Propose this request again?",
     text: `${result}${overwritten.length > 0 ? ` It then overwrites later edits of ${overwritten.join(", ")}.` : ""}`,
-    action: "Propose",
+    get action() {
+      return confirms.value ? "Propose anyway" : "Propose";
+    },
     act: async () => {
       try {
         // The first write replaces the content, and the others are added to it. A retry continues after the last success.
         for (const { send } of writes.slice(sent)) {
-          const written = await send?.(sent > 0 ? { replaces: id } : request ? await proposalFor(request, "") : { title, always: true });
+          const proposal = sent > 0 ? { replaces: id } : request ? await proposalFor(request, "") : { title, always: true };
+          const written = await send?.(proposal, confirms.value);
+          confirms.value = false;
           id ||= written?.receipt?.changeId ?? "";
           sent++;
         }
       } catch (e) {
+        confirms.value = isUnconfirmed(e);
         throw sent === 0
           ? e
           : new Error(

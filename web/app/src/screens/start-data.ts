@@ -57,9 +57,11 @@ export function tryMetric(
   metric: PlanMetric,
   { args, enable, asRequest }: { args?: Record<string, string>; enable: boolean; asRequest?: boolean },
 ) {
+  const step = Math.max(1, Math.floor(Number(policyOf(environment)?.maxStep || 100)));
+  const raises = Array.from({ length: Math.ceil(100 / step) }, (_, i) => ({ setWeight: Math.min(100, (i + 1) * step) }));
   const plan = planFor(
     {
-      generate: { linear: { step: Math.max(1, Number(policyOf(environment)?.maxStep || 100)) }, hold: "1h" },
+      steps: [{ hold: "1h" }, ...raises, { hold: "1h" }], // the plan may supersede a paused rollout, so it begins without a raise
       analysis: { args, background: { startingStep: 1, metrics: [metric] } },
     },
     target,

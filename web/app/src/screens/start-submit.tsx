@@ -3,14 +3,16 @@ import type { ComponentChildren } from "preact";
 import { useState } from "preact/hooks";
 import type { StartRolloutRequestJson } from "../api/hoist/v1/rollout_pb";
 import { navigate, screen } from "../address";
+import { isUnconfirmed } from "../api";
 import { proposalFor } from "../change-draft";
 import type { EditedRequest } from "../draft";
 import { formatInstant, fromLocalInput } from "../local-time";
 import { ActionButton } from "../parts/act";
 import { Fact } from "../parts/basics";
-import { errorText, toast } from "../parts/dialog";
+import { errorText, openDialog, toast } from "../parts/dialog";
 import { ErrorMessage, TextField } from "../parts/fields";
 import { whenError, WhenField } from "../parts/when-field";
+import { describeFailure } from "../problems";
 import type { Owned } from "../scope";
 import { showProposal, write, writeAt } from "../write";
 import { EditedRequestFields } from "./edited-request";
@@ -93,6 +95,15 @@ export function StartPanel({
   const at = fromLocalInput(later ?? "") ?? "";
   const blocker = given || whenError(later);
   const reviewed = later !== undefined && (proposes || edited?.needsApproval);
+  const send = async (confirmed: boolean) => {
+    const start = { ...(await request()), environment: env, write: { comment: comment.trim(), confirmed } };
+    if (later === undefined) {
+      await startNow(edited?.startAt ? { ...start, write: { ...start.write, startAt: "none" } } : start, title, edited);
+    } else {
+      await startLater(start, title, at, edited);
+    }
+    submitted();
+  };
   const submit = async (e: Event) => {
     e.preventDefault();
     attempt?.();
@@ -102,15 +113,14 @@ export function StartPanel({
     setBusy(true);
     setError("");
     try {
-      const start = { ...(await request()), environment: env, write: { comment: comment.trim() } };
-      if (later === undefined) {
-        await startNow(edited?.startAt ? { ...start, write: { ...start.write, startAt: "none" } } : start, title, edited);
-      } else {
-        await startLater(start, title, at, edited);
-      }
-      submitted();
+      await send(false);
     } catch (err) {
-      setError(errorText(err));
+      if (isUnconfirmed(err)) {
+        const text = describeFailure(err.detail ?? {});
+        openDialog({ title: "Release an aborted candidate again?", text, action: "Release again", risky: true, act: () => send(true) });
+      } else {
+        setError(errorText(err));
+      }
       setBusy(false);
     }
   };

@@ -58,6 +58,7 @@ func experimentSetCommand(a *command.App) *cobra.Command {
 func experimentPutCommand(a *command.App, c *cobra.Command) *cobra.Command {
 	x := &hoistv1.Experiment{}
 	var split, group string
+	var pauses bool
 	var w *command.Writing
 	c.Args = command.Takes("KEY")
 	f := c.Flags()
@@ -65,7 +66,7 @@ func experimentPutCommand(a *command.App, c *cobra.Command) *cobra.Command {
 	f.StringVar(&split, "split", "", "variants and their weights, control first: red=80%,blue=20%, or red,blue for equal weights")
 	f.StringVar(&x.Metric, "metric", "", "the primary metric")
 	f.StringArrayVar(&x.Guardrails, "guardrail", nil, "a metric that must not get worse; repeat for more")
-	f.BoolVar(&x.PauseOnGuardrail, "pause-on-guardrail", false, "pause the experiment when a guardrail is proven worse")
+	f.BoolVar(&pauses, "pause-on-guardrail", true, "pause the experiment when a guardrail is proven worse; with =false, only notify")
 	f.StringVar(&x.Hypothesis, "hypothesis", "", "the expected effect and its rationale")
 	f.StringVar(&x.Name, "name", "", "display name")
 	f.StringVar(&x.Controls, "controls", "", "the part of the flag that is split: default, or rule:ID (default: default)")
@@ -92,6 +93,7 @@ func experimentPutCommand(a *command.App, c *cobra.Command) *cobra.Command {
 			x.Group, x.GroupShare = groupWeights[0].GetVariant(), float64(groupWeights[0].GetWeight())/1000
 		}
 		x.Key, x.Arms = args[0], arms
+		x.PauseOnGuardrail, x.ContinueOnGuardrail = pauses && cmd.Flags().Changed("pause-on-guardrail"), !pauses
 		n, err := a.Connect()
 		if err != nil {
 			return err
@@ -127,7 +129,7 @@ func experimentPutCommand(a *command.App, c *cobra.Command) *cobra.Command {
 func keepUnnamedSettings(cmd *cobra.Command, x, stored *hoistv1.Experiment) {
 	from, to := stored.ProtoReflect(), x.ProtoReflect()
 	for name, option := range map[string]string{
-		"flag": "flag", "arms": "split", "metric": "metric", "guardrails": "guardrail", "pauseOnGuardrail": "pause-on-guardrail",
+		"flag": "flag", "arms": "split", "metric": "metric", "guardrails": "guardrail", "continueOnGuardrail": "pause-on-guardrail",
 		"hypothesis": "hypothesis", "name": "name", "controls": "controls", "splitBy": "split-by", "group": "group", "groupShare": "group",
 		"plannedUsers": "planned-users", "plannedEnd": "planned-end", "minDuration": "min-duration", "covariate": "covariate",
 		"breakdown": "breakdown",
@@ -201,6 +203,7 @@ func experimentActionCommand(a *command.App, action, short, pastTense string, al
 	}
 	if action == "ship" {
 		c.Use, c.Example, c.Args = action+" KEY VARIANT", c.Example+" blue", command.Takes("KEY", "VARIANT")
+		command.Confirming(c, "shipping a treatment whose guardrail has failed")
 	}
 	if action == "start" {
 		c.Flags().BoolVar(&enable, "enable", false, "enable a disabled flag in the same write, with its off variant as the default")
@@ -223,9 +226,6 @@ func experimentActionCommand(a *command.App, action, short, pastTense string, al
 			for _, note := range response.GetExperiment().GetResults().GetNotes() {
 				a.Notef("note: %s", note)
 			}
-		}
-		if reasons := blockerTexts(response.GetExperiment(), request.GetVariant()); len(reasons) > 0 {
-			a.Notef("warning: %s was not safe to ship: %s", request.GetVariant(), strings.Join(reasons, "; "))
 		}
 		return a.Report(ctx, n, w, response, description)
 	})

@@ -77,6 +77,7 @@ func flagUnkillCommand(a *command.App) *cobra.Command {
 		Use:   "unkill KEY...",
 		Short: "End a kill: evaluate the flag's rules again",
 		Long: "End the kill of flags, so that their rules are evaluated again. Several keys, --tag and --all are one atomic write, and one change request if approval is required.\n\n" +
+			"If several writes have killed the selected flags, the command shows who made each kill, when and why, and asks. A script answers with --yes.\n\n" +
 			"An unkill needs the operator role. An editor can propose it with --change, and it runs after an operator has approved or applied the request.",
 		Example: "  hoist flag unkill new-checkout\n  hoist flag unkill --all -e production --change \"incident 7 is over\"",
 	}
@@ -93,7 +94,7 @@ func flagUnkillCommand(a *command.App) *cobra.Command {
 		})
 	c.Flags().StringVar(&w.Comment, "reason", "", "same as --comment")
 	c.MarkFlagsMutuallyExclusive("reason", "comment")
-	return c
+	return command.Confirming(c, "ending the kills of several writes")
 }
 
 // killSwitchCommand makes c act on one flag or on several. A write to one flag is reported like any other, with hints. For several flags,

@@ -63,10 +63,6 @@ func checkUndoIsIntended(
 		return nil
 	}
 	a.Notef("%s: %s", instead, revertEditCommand(ctx, n, key, options))
-	if w.Change != "" || w.EditChange != "" { // its approver confirms it
-		a.Notef("warning: %s", risk)
-		return nil
-	}
 	return a.Confirm(ctx, w, risk)
 }
 

@@ -60,7 +60,8 @@ docs/reference/rollout-plans.md). --dry-run runs each query of the plan on the s
 
 With --wait the command returns when the rollout ends, when it needs an operator, or when --timeout expires, and prints one JSON record of the
 outcome. Exit codes: 0 completed, 6 aborted or rolled back, 7 timed out while the rollout continues, 10 paused and waiting for an operator,
-5 another rollout controls the same rule or default, or the environment is frozen. If the same plan is already running, the
+5 another rollout controls the same rule or default, the environment is frozen, or the candidate's last rollout was aborted, which
+"hoist rollout retry" runs again. If the same plan is already running, the
 command follows that rollout. With --change, it first waits for the approvals and applies the request; it exits with 5 if the request
 is rejected, cancelled or conflicts.
 
@@ -95,6 +96,7 @@ If the flag already serves a percentage, the rollout continues from it and keeps
 				}
 			}
 			w.applyTimeout(cmd, a)
+			a.PrepareConfirmation(cmd, write)
 			if err := from.check(cmd, file); err != nil {
 				return err
 			}
@@ -141,6 +143,7 @@ If the flag already serves a percentage, the rollout continues from it and keeps
 	f.BoolVar(&enable, "enable", false, "enable a disabled flag in the same write, with its off variant as the default")
 	from.addFlags(c)
 	write = command.WriteFlags(c, fsm.StartRollout{})
+	command.Confirming(c, "starting a candidate whose last rollout was aborted")
 	command.AddWaitFor(c, write)
 	w.addFlags(c)
 	return a.Printing(a.Scoped(c), "table", "json", "yaml")

@@ -1,1 +1,0 @@
-import{b as o,c as r}from"./chunk-F2FO5JYR.js";import"./chunk-7VLLHIH3.js";import"./chunk-HL7YQAKE.js";import"./chunk-RLWIM6Z6.js";import"./chunk-3O4RUDZL.js";import"./chunk-UMA3ZIKF.js";import"./chunk-RYIBPHMU.js";import"./chunk-UQVJ3SMB.js";import"./chunk-AVJ4SU7L.js";import"./chunk-DSHKU6QG.js";export{r as Experiment,o as State};

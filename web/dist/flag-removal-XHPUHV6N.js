@@ -1,1 +1,0 @@
-import{t as o}from"./chunk-AVJ4SU7L.js";import"./chunk-DSHKU6QG.js";export{o as removeFlags};

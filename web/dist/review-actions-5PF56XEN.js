@@ -1,1 +1,0 @@
-import{a as o,b as r}from"./chunk-3EAQABMC.js";import"./chunk-T7F6WTPC.js";import"./chunk-UMA3ZIKF.js";import"./chunk-7LLC5DSC.js";import"./chunk-I3NDKEO2.js";import"./chunk-RYIBPHMU.js";import"./chunk-UQVJ3SMB.js";import"./chunk-AVJ4SU7L.js";import"./chunk-DSHKU6QG.js";export{r as ReviewActions,o as confirmCancel};

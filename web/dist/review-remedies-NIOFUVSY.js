@@ -1,1 +1,0 @@
-import{a as o,b as r,c as m}from"./chunk-7LLC5DSC.js";import"./chunk-I3NDKEO2.js";import"./chunk-RYIBPHMU.js";import"./chunk-UQVJ3SMB.js";import"./chunk-AVJ4SU7L.js";import"./chunk-DSHKU6QG.js";export{o as editActions,r as editAlternative,m as unblockActions};

@@ -113,3 +113,47 @@ func TestAmend_RestartsNoSchedule(t *testing.T) {
 		})
 	}
 }
+
+func TestAmend_StopsOverdueLaunchesInANewCluster(t *testing.T) {
+	const day = 24 * 60 * 60 * 1000
+	r := newRelease(newNode(t), 0)
+	rollout := r.start(`[{"setWeight":10},{"hold":"1h"},{"setWeight":100},{"hold":"1h"}]`)
+	require.NoError(t, r.apply(r.controllerProposal(rollout, model.RolloutActionAdvance, "")).Err)
+	for key, action := range map[string]model.Action{"launch": model.ActionEnable, "end": model.ActionDisable} {
+		r.putFlags(flagServingOn(key, ""), flagServingOn("requested-"+key, ""))
+		enables := action == model.ActionEnable
+		r.mustApply(fsm.SetEnabled{Scope: dev, Key: key, Enabled: !enables})
+		r.mustApply(fsm.SetEnabled{Scope: dev, Key: "requested-" + key, Enabled: !enables})
+		r.createSchedule(model.Schedule{Flag: key, Action: action, Start: instantAfterMinutes(10)})
+		id := r.openEdit(0, fsm.SetEnabled{Scope: dev, Key: "requested-" + key, Enabled: enables})
+		r.mustApply(fsm.TransitionChange{Scope: dev, ID: id, Action: fsm.ChangeActionSchedule, At: r.now + day/2})
+	}
+	for _, c := range []struct {
+		age            int64
+		freeze, isHeld bool
+	}{{age: 0}, {age: day, isHeld: true}, {age: day, freeze: true}} {
+		options := restore.Options{KeepMitigations: true, Freeze: c.freeze}
+		restored, err := restore.Amend(r.store.State(), newNode(t).store.State(), restore.FromBackup(time.Time{}, 0), options, r.now+c.age)
+		require.NoError(t, err)
+		env, _ := restored.Environment(dev.Tenant, dev.Environment)
+		require.Equal(t, c.isHeld, env.LiveRollouts()[0].WaitsFor(model.ReasonManual), c)
+		require.Equal(t, c.isHeld, env.Overrides("launch")[0].ScheduleStatus() != "waiting", c)
+		require.Equal(t, "waiting", env.Overrides("end")[0].ScheduleStatus(), c)
+		require.Equal(t, c.isHeld, len(env.ScheduledChanges()) == 1, c)
+	}
+}
+
+func TestAmend_KeepsTheStopOfASupersedingRollout(t *testing.T) {
+	for action, phase := range map[model.RolloutAction]model.Phase{
+		model.RolloutActionAbort: model.PhaseAborted, model.RolloutActionPause: model.PhasePaused, "": model.PhaseProgressing,
+	} {
+		r := newRelease(newNode(t), 0)
+		first := r.start(`[{"setWeight":10},{"hold":"1h"}]`)
+		backup := r.store.State()
+		if second := r.start(`[{"setWeight":10},{"hold":"2h"}]`); action != "" {
+			r.transitionRollout(second, action)
+		}
+		restored, _ := r.restoreKeepingMitigations(backup).Rollout(first)
+		require.Equal(t, phase, restored.Phase)
+	}
+}

@@ -13,7 +13,6 @@ import (
 
 	"github.com/hoistflags/hoist/fsm/model"
 	hoistv1 "github.com/hoistflags/hoist/transport/api/hoist/v1"
-	"github.com/hoistflags/hoist/transport/apierror"
 	"github.com/hoistflags/hoist/transport/internal/clients"
 )
 
@@ -33,11 +32,6 @@ type BackupRestored struct {
 type backupService struct {
 	clusterService
 	directory *clients.Directory
-}
-
-// OptionRestorer is a ClusterAdmin that supports the options of RestoreBackupRequest.
-type OptionRestorer interface {
-	RestoreWith(ctx context.Context, file []byte, options RestoreOptions) (BackupRestored, error)
 }
 
 // RestoreOptions are the options of RestoreBackupRequest.
@@ -71,7 +65,7 @@ func (b bufferedBackups) RestoreFrom(ctx context.Context, receive func(io.Writer
 	if err != nil {
 		return BackupRestored{}, err
 	}
-	return restoreWith(ctx, b.ClusterAdmin, file.Bytes(), options)
+	return b.Restore(ctx, file.Bytes(), options)
 }
 
 func streamerOf(admin ClusterAdmin) backupStreamer {
@@ -135,10 +129,11 @@ func (s backupService) Restore(
 func receiveBackup(
 	stream *connect.ClientStream[hoistv1.RestoreBackupRequest], file io.Writer, maxBytes int,
 ) (start []byte, options RestoreOptions, err error) {
+	var keeps, discards bool
 	for size := 0; stream.Receive(); {
 		m := stream.Msg()
 		options.KeepKills, options.Freeze = options.KeepKills || m.GetKeepKills(), options.Freeze || m.GetFreeze()
-		options.KeepMitigations = options.KeepMitigations || m.GetKeepMitigations()
+		keeps, discards = keeps || m.GetKeepMitigations(), discards || m.GetDiscardMitigations()
 		if size += len(m.GetPart()); size > maxBytes {
 			return nil, options, &model.Error{Kind: model.KindMalformed, Op: "restore",
 				Detail: fmt.Sprintf("the backup exceeds the limit of %d bytes", maxBytes)}
@@ -154,17 +149,12 @@ func receiveBackup(
 	if err := stream.Err(); err != nil && !errors.Is(err, io.EOF) {
 		return nil, options, err
 	}
+	if keeps && discards {
+		return nil, options, &model.Error{Kind: model.KindMalformed, Op: "restore", Target: "discardMitigations",
+			Detail: "contradicts keepMitigations; set only one of them"}
+	}
+	options.KeepMitigations = !discards
 	return start, options, nil
-}
-
-func restoreWith(ctx context.Context, admin ClusterAdmin, file []byte, options RestoreOptions) (BackupRestored, error) {
-	if options == (RestoreOptions{}) {
-		return admin.Restore(ctx, file)
-	}
-	if restorer, ok := admin.(OptionRestorer); ok {
-		return restorer.RestoreWith(ctx, file, options)
-	}
-	return BackupRestored{}, &model.Error{Kind: apierror.KindUnimplemented, Detail: "this server cannot keep kills or freeze in a restore"}
 }
 
 // isOfOtherCluster reports whether the manifest in the first line of a backup names another cluster.

@@ -28,7 +28,7 @@ type ClusterAdmin interface {
 	// Backup returns the whole state in the format that Restore accepts.
 	Backup() (file []byte, err error)
 	// Restore replaces the state of the whole cluster.
-	Restore(ctx context.Context, file []byte) (BackupRestored, error)
+	Restore(ctx context.Context, file []byte, options RestoreOptions) (BackupRestored, error)
 	MaxBackup() int // maximum backup size in bytes
 }
 

@@ -18,8 +18,9 @@ import (
 
 // fakeClusterAdmin is a fake ClusterAdmin that records its calls.
 type fakeClusterAdmin struct {
-	removed  string
-	restored []byte
+	removed        string
+	restored       []byte
+	restoreOptions service.RestoreOptions
 }
 
 func (a *fakeClusterAdmin) Status() service.ClusterStatus {
@@ -45,8 +46,8 @@ func (a *fakeClusterAdmin) Backup() ([]byte, error) {
 
 func (a *fakeClusterAdmin) MaxBackup() int { return 2_000_000 }
 
-func (a *fakeClusterAdmin) Restore(_ context.Context, file []byte) (service.BackupRestored, error) {
-	a.restored = file
+func (a *fakeClusterAdmin) Restore(_ context.Context, file []byte, options service.RestoreOptions) (service.BackupRestored, error) {
+	a.restored, a.restoreOptions = file, options
 	return service.BackupRestored{Revision: 9, Verified: []string{"n1"}, Missing: []string{"n2"}}, nil
 }
 
@@ -80,6 +81,24 @@ func TestBackupService_StreamsChunksBothWays(t *testing.T) {
 	require.Len(t, a.restored, 1_500_000)
 	require.Equal(t, []string{"n2"}, done.GetMissing())
 	_, err = restore(5)
+	apitest.RequireConnectError(t, err, connect.CodeInvalidArgument, "MALFORMED")
+}
+
+func TestBackupService_KeepsMitigationsByDefault(t *testing.T) {
+	a := &fakeClusterAdmin{}
+	web, _ := apitest.StartServer(t, apitest.NewNode(t), func(cfg *transport.Config) { cfg.Admin = a })
+	restore := func(request *hoistv1.RestoreBackupRequest) error {
+		up, err := hoistv1connect.NewBackupServiceClient(web.Client(), web.URL).Restore(t.Context())
+		require.NoError(t, err)
+		require.NoError(t, up.Send(request))
+		_, err = up.CloseAndReceive()
+		return err
+	}
+	require.NoError(t, restore(&hoistv1.RestoreBackupRequest{}))
+	require.True(t, a.restoreOptions.KeepMitigations)
+	require.NoError(t, restore(&hoistv1.RestoreBackupRequest{DiscardMitigations: true}))
+	require.False(t, a.restoreOptions.KeepMitigations)
+	err := restore(&hoistv1.RestoreBackupRequest{KeepMitigations: true, DiscardMitigations: true})
 	apitest.RequireConnectError(t, err, connect.CodeInvalidArgument, "MALFORMED")
 }
 

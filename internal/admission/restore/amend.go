@@ -55,6 +55,9 @@ func Amend(earlier, current *fsm.State, cause Cause, o Options, now int64) (*fsm
 	var optional, required []fsm.Command
 	if o.KeepMitigations {
 		optional = keptMitigations(earlier, current, now)
+		if !o.Freeze { // the freeze holds that work
+			optional = append(overdueLaunches(earlier, current, now), optional...)
+		}
 	}
 	if o.KeepKills || o.KeepMitigations {
 		required = keptKills(earlier, current)
@@ -100,7 +103,11 @@ func keptKills(backup, current *fsm.State) (commands []fsm.Command) {
 		scope := model.Scope{Tenant: env.Tenant(), Environment: env.Key()}
 		// Aborts come first, because a kill ends the rollouts of its flag. The kill of a config leaves nothing but an aborted rollout.
 		for _, r := range restored.LiveRollouts() {
-			if ended, ok := env.Rollout(r.ID); ok && r.Phase.Live() && ended.Phase.Retriable() {
+			ended, ok := env.Rollout(r.ID)
+			if ok && ended.Phase == model.PhaseSuperseded {
+				ended = cmp.Or(env.AbortedRollout(r.Plan()), ended)
+			}
+			if ok && r.Phase.Live() && ended.Phase.Retriable() {
 				commands = append(commands, fsm.TransitionRollout{Scope: scope, ID: r.ID, Action: model.RolloutActionAbort,
 					Reason: keptReason(phaseText(ended.Phase)+" at "+timeText(ended.EndedAt), ended.Cause)})
 			}

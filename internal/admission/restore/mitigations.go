@@ -68,7 +68,7 @@ func disabledSince(restored, current *fsm.Environment, flag *fsm.FlagRecord) boo
 // keptPauses returns the commands that repeat the pauses of rollouts and experiments.
 func keptPauses(scope model.Scope, restored, current *fsm.Environment) (commands []fsm.Command) {
 	for _, r := range restored.LiveRollouts() {
-		if is, ok := current.Rollout(r.ID); ok && is.WaitsFor(model.ReasonManual) && !r.WaitsFor(model.ReasonManual) {
+		if current.PausedRollout(r.Plan()) != nil && !r.WaitsFor(model.ReasonManual) { // it may have been superseded since
 			commands = append(commands,
 				fsm.TransitionRollout{Scope: scope, ID: r.ID, Action: model.RolloutActionPause, Reason: keptReason("paused", "")})
 		}

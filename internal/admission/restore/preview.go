@@ -4,7 +4,6 @@ import (
 	"fmt"
 	"slices"
 	"strings"
-	"time"
 
 	"github.com/hoistflags/hoist/fsm"
 	"github.com/hoistflags/hoist/fsm/model"
@@ -201,8 +200,8 @@ func (c comparison) compareSchedule(x model.Override) {
 		}
 	}
 	object := strings.Replace(x.Owner, "/", " ", 1) + " of flag " + x.Flag
-	if due, err := time.Parse(model.InstantLayout, x.Next()); err == nil && due.UnixMilli() <= c.now { // Next is empty without a next run
-		c.addOverdue([]string{x.Flag}, object, due.UnixMilli(), status)
+	if due, ok := nextRun(x); ok && due <= c.now {
+		c.addOverdue([]string{x.Flag}, object, due, status)
 	} else if status != "" && (x.Effect != nil || !x.Done()) {
 		c.add(&c.Resuming, object, "%s%s", x.ScheduleStatus(), status)
 	}

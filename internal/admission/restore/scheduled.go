@@ -6,7 +6,6 @@ import (
 
 	"github.com/hoistflags/hoist/fsm"
 	"github.com/hoistflags/hoist/fsm/model"
-	"github.com/hoistflags/hoist/internal/admission/priority"
 )
 
 // A restore that keeps mitigations restarts no launch. A launch that has run since the backup may have been undone in any number of ways,
@@ -19,11 +18,10 @@ func stoppedLaunches(backup *fsm.State, restored, current *fsm.Environment) (com
 		return nil
 	}
 	scope := model.Scope{Tenant: restored.Tenant(), Environment: restored.Key()}
-	takesFeatureAway := func(run fsm.Command) bool { return priority.Of(backup, run) == priority.Urgent }
 	for _, change := range restored.ScheduledChanges() {
 		is, ok := current.Change(change.ID)
 		run := fsm.TransitionChange{Scope: scope, ID: change.ID, Action: fsm.ChangeActionDue}
-		if ok && (isStillScheduled(change, is) || is.Executed > 0 && takesFeatureAway(run)) {
+		if ok && (isStillScheduled(change, is) || is.Executed > 0 && takesFeatureAway(backup, run)) {
 			continue
 		}
 		commands = append(commands, fsm.TransitionChange{Scope: scope, ID: change.ID, Action: fsm.ChangeActionCancel,
@@ -32,7 +30,7 @@ func stoppedLaunches(backup *fsm.State, restored, current *fsm.Environment) (com
 	for x := range schedules(restored) {
 		s := x.Schedule
 		run := fsm.AdvanceSchedule{Scope: scope, Flag: s.Flag, Rule: s.Rule, ID: s.ID}
-		if x.Done() && x.Effect == nil || isStillPlanned(x, current) || hasRunSince(x, current) && takesFeatureAway(run) {
+		if x.Done() && x.Effect == nil || isStillPlanned(x, current) || hasRunSince(x, current) && takesFeatureAway(backup, run) {
 			continue
 		}
 		commands = append(commands, fsm.SwitchSchedule{Scope: scope, Flag: s.Flag, Rule: s.Rule, ID: s.ID})

@@ -21,6 +21,8 @@ import (
 	"github.com/hoistflags/hoist/internal/admission/restore"
 )
 
+const exactBackup = "--keep-mitigations=false"
+
 // takeBackup returns the path and the state of a new backup.
 func takeBackup(t *testing.T) (string, *fsm.State) {
 	t.Helper()
@@ -65,7 +67,7 @@ func TestClusterRestore_NamesAndKeepsSafetyActions(t *testing.T) {
 	mustRun(t, "change", "cancel", request)
 	mustRun(t, "env", "freeze", "--whole", "tenant", "--reason", "incident")
 
-	preview := mustFail(t, failure.ExitFailed, "nothing was changed", "cluster", "restore", path).Stderr
+	preview := mustFail(t, failure.ExitFailed, "nothing was changed", "cluster", "restore", path, exactBackup).Stderr
 	for _, want := range []string{
 		`count twice in:\n  experiment trial in default/dev\n`,
 		`kills end.*\n  flag killed in default/dev, killed by .*: corrupts carts\n  flag newer \(not in the earlier state\)`,
@@ -94,7 +96,7 @@ func TestClusterRestore_NamesAndKeepsSafetyActions(t *testing.T) {
 	require.Equal(t, overdue, restore.Compare(frozen, present, later).Held)
 
 	served := func(key string) string { return mustRun(t, "eval", key, "-c", "targetingKey=u") }
-	got := runHoist(t, "cluster", "restore", path, "--yes", "--keep-kills", "--freeze")
+	got := runHoist(t, "cluster", "restore", path, "--yes", exactBackup, "--keep-kills", "--freeze")
 	require.Zero(t, got.Code, got.Stderr)
 	require.Regexp(t, `kills are kept:\n  flag killed .*\nthis work is paused.*\n  rollout `+rollout+
 		`.*\nthese kills end, because .*\n  flag newer `, got.Stderr)
@@ -106,7 +108,7 @@ func TestClusterRestore_NamesAndKeepsSafetyActions(t *testing.T) {
 	require.Contains(t, mustRun(t, "audit", "verify"), "complete and unaltered")
 	mustRun(t, "flag", "kill", "disabled", "--wait-for", "clients") // the cluster still knows its clients
 
-	mustRun(t, "cluster", "restore", path, "--yes")
+	mustRun(t, "cluster", "restore", path, "--yes", exactBackup)
 	require.Contains(t, served("killed"), "true")
 	require.Contains(t, served("rolling"), "true")
 }
@@ -144,13 +146,13 @@ func TestClusterRestore_KeepsEveryMitigation(t *testing.T) {
 	mustRun(t, "env", "freeze", "--whole", "tenant", "--reason", "incident", "--for", "1h")
 
 	_, before := takeBackup(t)
-	got := runHoist(t, "cluster", "restore", path, "--dry-run", "--yes")
+	got := runHoist(t, "cluster", "restore", path, exactBackup, "--dry-run", "--yes")
 	require.Zero(t, got.Code, got.Stderr)
 	require.Contains(t, got.Stderr, "become enabled; --keep-mitigations prevents that:\n  flag disabled ")
 	_, after := takeBackup(t)
 	require.Equal(t, before.Epoch(), after.Epoch())
 
-	got = runHoist(t, "cluster", "restore", path, "--yes", "--keep-mitigations")
+	got = runHoist(t, "cluster", "restore", path, "--yes")
 	require.Zero(t, got.Code, got.Stderr)
 	require.NotRegexp(t, "kills end|become enabled|freezes end|valid again|work resumes|overdue|cluster is frozen", got.Stderr)
 	require.Regexp(t, `freezes are kept:\n  tenant default.*\n`+
@@ -196,8 +198,8 @@ func TestClusterRestore_KeepsWhatKillsServe(t *testing.T) {
 	mustRun(t, "flag", "kill", "updated", "--update")
 
 	require.Regexp(t, `serve another result.*\n  flag updated in default/dev, serves "b" = "broken" \(now "b" = "safe"\)`,
-		runHoist(t, "cluster", "restore", path, "--dry-run").Stderr)
-	got := runHoist(t, "cluster", "restore", path, "--yes", "--keep-kills")
+		runHoist(t, "cluster", "restore", path, exactBackup, "--dry-run").Stderr)
+	got := runHoist(t, "cluster", "restore", path, "--yes", exactBackup, "--keep-kills")
 	require.Zero(t, got.Code, got.Stderr)
 	require.NotContains(t, got.Stderr, "another result")
 	for _, key := range []string{"later", "updated"} {
@@ -213,7 +215,7 @@ func TestClusterRestore_KeepsLastManagingToken(t *testing.T) {
 	hoisttest.Setenv(t, "HOIST_TOKEN", strings.TrimSpace(successor))
 	backup.EachToken(func(token *fsm.Token) { mustRun(t, "token", "revoke", token.ID) })
 	require.Regexp(t, "(?s)become valid again.*the token that you are using stops working",
-		runHoist(t, "cluster", "restore", path, "--yes", "--keep-mitigations").Stderr)
+		runHoist(t, "cluster", "restore", path, "--yes").Stderr)
 	mustRun(t, "cluster", "status", "--token", old)
 }
 
@@ -225,12 +227,12 @@ func TestClusterRestore_CancelsUnkillOfKeptKill(t *testing.T) {
 	request := strings.TrimSpace(mustRun(t, "change", "list", "-o", "name"))
 	mustRun(t, "change", "schedule", request, "--at", "2099-01-01T00:00:00Z")
 	path, _ := takeBackup(t)
-	mustRun(t, "cluster", "restore", path, "--yes", "--keep-kills")
+	mustRun(t, "cluster", "restore", path, "--yes", exactBackup, "--keep-kills")
 	require.Contains(t, mustRun(t, "change", "get", request), "SCHEDULED")
 
 	mustRun(t, "change", "cancel", request)
-	require.Contains(t, runHoist(t, "cluster", "restore", path).Stderr, `"release" (ends the kill of beta)`)
-	mustRun(t, "cluster", "restore", path, "--yes", "--keep-kills")
+	require.Contains(t, runHoist(t, "cluster", "restore", path, exactBackup).Stderr, `"release" (ends the kill of beta)`)
+	mustRun(t, "cluster", "restore", path, "--yes", exactBackup, "--keep-kills")
 	require.Contains(t, mustRun(t, "change", "get", request), "CANCELLED")
 }
 
@@ -248,9 +250,9 @@ func TestClusterRestore_NamesRevertedWrite(t *testing.T) {
 	path, _ := takeBackup(t)
 	errors.Store(1)
 	runHoist(t, "guard", "get", guard, "--wait")
-	require.Regexp(t, "reverted by their guards.*\n  guard "+guard+" of flag/beta", runHoist(t, "cluster", "restore", path).Stderr)
+	require.Regexp(t, "reverted by their guards.*\n  guard "+guard+" of flag/beta", runHoist(t, "cluster", "restore", path, exactBackup).Stderr)
 
-	got := runHoist(t, "cluster", "restore", path, "--yes", "--keep-mitigations")
+	got := runHoist(t, "cluster", "restore", path, "--yes")
 	require.Zero(t, got.Code, got.Stderr)
 	require.Contains(t, got.Stderr, "these writes stay reverted:\n  guard "+guard)
 	require.Contains(t, mustRun(t, "eval", "beta", "-c", "targetingKey=u"), "false")

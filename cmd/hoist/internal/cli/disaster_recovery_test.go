@@ -32,7 +32,7 @@ func TestClusterRestore_FollowerBackupThroughAnyServer_Long(t *testing.T) {
 	mustRun(t, "cluster", "backup", later)
 
 	asked := mustFail(t, failure.ExitFailed, "nothing was changed", "cluster", "restore", path)
-	require.Regexp(t, "(?s)valid again.*server token \"leaver\" of .*earlier state, and stop working.*server token \"newcomer\" of ",
+	require.Regexp(t, "(?s)stay revoked.*server token \"leaver\" of .*earlier state, and stop working.*server token \"newcomer\" of ",
 		asked.Stderr)
 	mustRun(t, "flag", "get", "lost")
 	require.Contains(t, mustRun(t, "cluster", "restore", path, "--yes", "--addr", children[1].HTTP), "verified on node-")

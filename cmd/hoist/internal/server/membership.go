@@ -100,8 +100,8 @@ func (m membership) WriteBackup(to io.Writer) error {
 	})
 }
 
-func (m membership) Restore(ctx context.Context, file []byte) (service.BackupRestored, error) {
-	return restoreResult(m.node.Restore(ctx, file))
+func (m membership) Restore(ctx context.Context, file []byte, options service.RestoreOptions) (service.BackupRestored, error) {
+	return restoreResult(m.node.RestoreWith(ctx, file, cluster.RestoreOptions(options)))
 }
 
 func (m membership) RestoreFrom(

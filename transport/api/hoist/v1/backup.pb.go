@@ -106,16 +106,18 @@ type RestoreBackupRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// The next bytes of the file, at most 512 KiB.
 	Part []byte `protobuf:"bytes,1,opt,name=part,proto3" json:"part,omitempty"`
-	// Flags that are killed stay killed, and rollouts that were aborted or rolled back since the
-	// backup are aborted. Like freeze, it applies if any message of the stream sets it.
+	// With discard_mitigations: flags that are killed stay killed, and rollouts that were aborted or rolled back since the
+	// backup are aborted. Like the other options, it applies if any message of the stream sets it.
 	KeepKills bool `protobuf:"varint,2,opt,name=keep_kills,json=keepKills,proto3" json:"keep_kills,omitempty"`
 	// The restored cluster is frozen until an operator unfreezes it, so overdue work waits.
 	Freeze bool `protobuf:"varint,3,opt,name=freeze,proto3" json:"freeze,omitempty"`
-	// Includes keep_kills. Disables, reverts by guards, pauses, freezes and token revocations are
-	// kept too, and no scheduled launch runs that has run or was stopped since.
+	// The default, so it need not be set: kills, aborts, disables, reverts by guards, pauses, freezes and token revocations are
+	// kept, and no launch runs that is overdue, has run or was stopped since.
 	KeepMitigations bool `protobuf:"varint,4,opt,name=keep_mitigations,json=keepMitigations,proto3" json:"keep_mitigations,omitempty"`
-	unknownFields   protoimpl.UnknownFields
-	sizeCache       protoimpl.SizeCache
+	// Restores the exact backup, which ends the mitigations since. It excludes keep_mitigations.
+	DiscardMitigations bool `protobuf:"varint,5,opt,name=discard_mitigations,json=discardMitigations,proto3" json:"discard_mitigations,omitempty"`
+	unknownFields      protoimpl.UnknownFields
+	sizeCache          protoimpl.SizeCache
 }
 
 func (x *RestoreBackupRequest) Reset() {
@@ -172,6 +174,13 @@ func (x *RestoreBackupRequest) GetFreeze() bool {
 func (x *RestoreBackupRequest) GetKeepMitigations() bool {
 	if x != nil {
 		return x.KeepMitigations
+	}
+	return false
+}
+
+func (x *RestoreBackupRequest) GetDiscardMitigations() bool {
+	if x != nil {
+		return x.DiscardMitigations
 	}
 	return false
 }
@@ -272,13 +281,14 @@ const file_hoist_v1_backup_proto_rawDesc = "" +
 	"\x15hoist/v1/backup.proto\x12\bhoist.v1\x1a\x15hoist/v1/common.proto\"\x0f\n" +
 	"\rBackupRequest\"$\n" +
 	"\x0eBackupResponse\x12\x12\n" +
-	"\x04part\x18\x01 \x01(\fR\x04part\"\x8c\x01\n" +
+	"\x04part\x18\x01 \x01(\fR\x04part\"\xbd\x01\n" +
 	"\x14RestoreBackupRequest\x12\x12\n" +
 	"\x04part\x18\x01 \x01(\fR\x04part\x12\x1d\n" +
 	"\n" +
 	"keep_kills\x18\x02 \x01(\bR\tkeepKills\x12\x16\n" +
 	"\x06freeze\x18\x03 \x01(\bR\x06freeze\x12)\n" +
-	"\x10keep_mitigations\x18\x04 \x01(\bR\x0fkeepMitigations\"\xea\x01\n" +
+	"\x10keep_mitigations\x18\x04 \x01(\bR\x0fkeepMitigations\x12/\n" +
+	"\x13discard_mitigations\x18\x05 \x01(\bR\x12discardMitigations\"\xea\x01\n" +
 	"\x15RestoreBackupResponse\x12'\n" +
 	"\x0fbackup_revision\x18\x01 \x01(\x04R\x0ebackupRevision\x12!\n" +
 	"\fbackup_epoch\x18\x02 \x01(\tR\vbackupEpoch\x12\x1f\n" +

@@ -63,7 +63,8 @@ func (u restoreUpload) send(ctx context.Context, n *remote.Node) (*hoistv1.Resto
 	}
 	for part := range slices.Chunk(u.file, uploadPart) {
 		request := &hoistv1.RestoreBackupRequest{
-			Part: part, KeepKills: u.options.KeepKills, Freeze: u.options.Freeze, KeepMitigations: u.options.KeepMitigations,
+			Part: part, KeepKills: u.options.KeepKills, Freeze: u.options.Freeze,
+			KeepMitigations: u.options.KeepMitigations, DiscardMitigations: !u.options.KeepMitigations,
 		}
 		if err := stream.Send(request); err != nil {
 			break // CloseAndReceive returns the cause

@@ -80,7 +80,8 @@ func DecodeExperiment(m *hoistv1.Experiment) (*model.ExperimentPlan, error) {
 	}
 	if m.GetPauseOnGuardrail() && m.GetContinueOnGuardrail() {
 		return nil, evaluator.Problems{{
-			Field: "/continueOnGuardrail", Code: "experiment.pause-on-guardrail", Message: "contradicts pauseOnGuardrail; set only one of them",
+			Field: "/continueOnGuardrail", Code: "experiment.pause-on-guardrail",
+			Message: "contradicts pauseOnGuardrail; set only one of them",
 		}}
 	}
 	if err := p.MinDuration.UnmarshalText([]byte(cmp.Or(m.GetMinDuration(), "0s"))); err != nil {

@@ -50,7 +50,7 @@ func OfEarlierKills(env *fsm.Environment, earlier, newlyKilled []string) (warnin
 	return warnings
 }
 
-// describeKillWrites returns a phrase with the flags, author, time and reason of each write that has killed some of the flags, oldest first.
+// describeKillWrites describes each write that has killed some of the flags, oldest first.
 func describeKillWrites(env *fsm.Environment, keys []string) (texts []string) {
 	byRevision := map[uint64][]string{}
 	for _, key := range keys {

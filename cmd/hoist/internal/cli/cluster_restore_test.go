@@ -250,7 +250,8 @@ func TestClusterRestore_NamesRevertedWrite(t *testing.T) {
 	path, _ := takeBackup(t)
 	errors.Store(1)
 	runHoist(t, "guard", "get", guard, "--wait")
-	require.Regexp(t, "reverted by their guards.*\n  guard "+guard+" of flag/beta", runHoist(t, "cluster", "restore", path, exactBackup).Stderr)
+	require.Regexp(t, "reverted by their guards.*\n  guard "+guard+" of flag/beta",
+		runHoist(t, "cluster", "restore", path, exactBackup).Stderr)
 
 	got := runHoist(t, "cluster", "restore", path, "--yes")
 	require.Zero(t, got.Code, got.Stderr)

@@ -8,11 +8,10 @@ import (
 
 // The limits of a context at the API. Evaluate itself has none.
 const (
-	maxAttributes     = 200
-	maxAttributeName  = 128
-	maxAttributeValue = 4 << 10
-	maxContext        = 64 << 10
-	maxTargetingKey   = 512
+	maxAttributes    = 200
+	maxAttributeName = 128
+	maxContext       = 64 << 10
+	maxTargetingKey  = 512
 )
 
 // ContextError describes an invalid context. Code is ErrorParse (invalid JSON, duplicate fields, excessive depth, trailing data) or
@@ -133,11 +132,8 @@ func (s *scanner) targetingKey(c *Context, depth int) error {
 	return nil
 }
 
-// attribute parses the value of the named attribute. The size limit applies to the decoded length of a string, and to the JSON length of
-// other values.
+// attribute parses the value of the named attribute.
 func (s *scanner) attribute(c *Context, name string, depth int) error {
-	s.space()
-	start := s.pos
 	v, err := s.value(depth + 1)
 	switch {
 	case err != nil:
@@ -146,9 +142,6 @@ func (s *scanner) attribute(c *Context, name string, depth int) error {
 		return invalidContext("attribute name %.32q… is longer than %d bytes", name, maxAttributeName)
 	case len(c.Attributes) >= maxAttributes:
 		return invalidContext("more than %d attributes; the first too many is %q", maxAttributes, name)
-	case v.kind == KindString && len(v.text) > maxAttributeValue,
-		v.kind != KindString && s.pos-start > maxAttributeValue:
-		return invalidContext("the value of attribute %q is longer than %d bytes", name, maxAttributeValue)
 	}
 	c.Attributes = append(c.Attributes, Attribute{Name: name, Value: v})
 	return nil

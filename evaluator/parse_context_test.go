@@ -64,6 +64,14 @@ func TestNewContext_EqualsParsedContext(t *testing.T) {
 	require.Equal(t, parsed, c)
 }
 
+func TestParseContext_OneAttributeMayFillTheContext(t *testing.T) {
+	const group = `"0b9c6a52-3f1e-4d7a-9c55-7e2f8a1d4b60"`
+	for _, value := range []string{"[" + strings.Repeat(group+",", 499) + group + "]", `"` + strings.Repeat("n", 64<<10-8) + `"`} {
+		_, err := tryParseContext(`{"a":` + value + `}`)
+		require.NoError(t, err)
+	}
+}
+
 func TestParseContext_ReportsErrorDetails(t *testing.T) {
 	many := make([]string, 201)
 	for i := range many {
@@ -95,8 +103,8 @@ func TestParseContext_ReportsErrorDetails(t *testing.T) {
 		{"targeting key too long", `{"targetingKey":"` + strings.Repeat("k", 513) + `"}`, "INVALID_CONTEXT", "512"},
 		{"201 attributes", "{" + strings.Join(many, ",") + "}", "INVALID_CONTEXT", `"a200"`},
 		{"long name", `{"` + strings.Repeat("n", 129) + `":1}`, "INVALID_CONTEXT", "128"},
-		{"long text", `{"bio":"` + strings.Repeat("n", 4097) + `"}`, "INVALID_CONTEXT", `"bio"`},
-		{"long list", `{"l":[` + strings.Repeat("1,", 2100) + `1]}`, "INVALID_CONTEXT", `"l"`},
+		{"long text", `{"bio":"` + strings.Repeat("n", 64<<10) + `"}`, "INVALID_CONTEXT", "65536"},
+		{"long list", `{"l":[` + strings.Repeat("1,", 32<<10) + `1]}`, "INVALID_CONTEXT", "65536"},
 		{"too long together", "{" + strings.Join(large, ",") + "}", "INVALID_CONTEXT", "65536"},
 	} {
 		t.Run(c.name, func(t *testing.T) {

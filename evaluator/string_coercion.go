@@ -30,11 +30,11 @@ func coercedText(kind ValueKind, num float64, buf *[numberBufferSize]byte) strin
 	return stackText(appendNumberText(buf[:0], num))
 }
 
-// Short strings are lower-cased in a small stack buffer, and strings up to the API's limit in a large one. The large buffer is kept off the
+// Short strings are lower-cased in a small stack buffer, and strings of up to 4 KiB in a large one. The large buffer is kept off the
 // common path because it must be zeroed.
 const (
 	foldBufferSize      = 192
-	largeFoldBufferSize = 3 * maxAttributeValue / 2 // lower-casing grows a string by at most half: Ⱥ to ⱥ
+	largeFoldBufferSize = 3 * (4 << 10) / 2 // lower-casing grows a string by at most half: Ⱥ to ⱥ
 )
 
 // isLower reports whether s is plain ASCII without upper-case letters: its own lower-case form.

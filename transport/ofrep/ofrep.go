@@ -24,7 +24,7 @@ const (
 	FlagsPath  = "evaluate/flags"
 	streamPath = "stream"
 
-	maxSingleBody = 64 << 10
+	maxSingleBody = 65 << 10 // the largest context, and the object around it
 	MaxBulkBody   = 256 << 10
 	agesKept      = 1024    // ms; header values below this age are precomputed
 	Chunked       = 2 << 10 // net/http uses chunked encoding above this size unless Content-Length is set

@@ -23,7 +23,7 @@ func TestBatch_ReasonOfOneKillDoesNotReplaceTheComment(t *testing.T) {
 func TestBatch_HoldsAtMost100000Commands(t *testing.T) {
 	commands := slices.Repeat([]fsm.Command{fsm.Revert{}}, 100_001)
 	require.NoError(t, fsm.Check(devBatch(commands[1:]...)))
-	require.ErrorContains(t, fsm.Check(devBatch(commands...)), "at most 100000 commands")
+	require.ErrorContains(t, fsm.Check(devBatch(commands...)), "at most 100000 flags and segments")
 }
 
 func TestBatch_KillDoesNotConflictWithLaterEdit(t *testing.T) {

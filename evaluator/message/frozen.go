@@ -451,6 +451,8 @@ var edits = []edit{
 		stored: "not a pattern of RE2 (%v); look-around and back-references do not exist there"},
 	{current: "the pattern is too complex: it compiles to more than %d instructions; use + or * instead of a large count such as {1,200}",
 		stored: "the pattern is too complex; at most %d instructions"},
+	{current: "one write can change at most %d flags and segments, and an environment holds at most that many flags; write fewer",
+		stored: "at most %d commands in one batch"},
 	{current: "too many patterns: at most %d, with %d instructions in total",
 		stored: "at most %d patterns with %d instructions together"},
 	{current: "an attribute name is required",

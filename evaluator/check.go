@@ -26,31 +26,45 @@ const (
 	maxValueBytes    = 1 << 10
 	maxPrerequisites = 16
 	maxMembers       = 1_000_000 // keys in both lists of a segment together
-	maxPatternCost   = 256       // instructions of one compiled pattern
 	maxPatternsCost  = 1024      // instructions of all patterns of one definition
-
-	maxParsedPatterns = 4 * MaxPatterns // patterns of one definition whose problems are reported; parsing one can take milliseconds
 )
 
 // Limits that are exported because generators of definitions, such as importers, can restructure their output to meet them.
 const (
 	MaxRules        = 64  // per flag or segment
 	MaxClauses      = 32  // per rule
-	MaxPatterns     = 4   // regular expressions in one flag or segment
+	MaxPatterns     = 4   // regular expressions in one flag or segment that every schema version accepts
 	MaxPatternBytes = 256 // per regular expression
 	MaxMemberBytes  = 512 // per key in the lists of a segment
+
+	MaxSegmentKeys      = maxMembers // in both lists of a segment together
+	MaxExtendedPatterns = 32         // regular expressions in one flag or segment of the newest schema version
 )
+
+// patternLimits are the limits on regular expressions that depend on the schema version.
+type patternLimits struct {
+	count int // patterns in one definition
+	cost  int // instructions of one compiled pattern
+}
+
+func patternLimitsOf(schemaVersion int) patternLimits {
+	if schemaVersion < schemaVersionPatterns {
+		return patternLimits{count: MaxPatterns, cost: 256}
+	}
+	return patternLimits{count: MaxExtendedPatterns, cost: maxPatternsCost}
+}
 
 // Check validates the flag in isolation and returns all problems, not only the first. A flag without problems compiles.
 func (f *Flag) Check() Problems {
-	c := checker{owner: "flag", problems: f.checkWithoutEndDates()}
+	c := checker{owner: "flag", problems: f.CheckCompilable(NewestSchemaVersion)}
 	c.checkTargetDates(f)
 	return c.problems
 }
 
-// checkWithoutEndDates validates an effective flag, whose overrides may have replaced the rules that list its dated keys.
-func (f *Flag) checkWithoutEndDates() Problems {
-	c := checker{owner: "flag"}
+// CheckCompilable validates an effective flag, whose overrides may have replaced the rules that list its dated keys. It applies the limits
+// on patterns of a schema version.
+func (f *Flag) CheckCompilable(schemaVersion int) Problems {
+	c := checker{owner: "flag", limits: patternLimitsOf(schemaVersion)}
 	root := fieldPath{}
 	c.checkKey(root.at("key"), f.Key)
 	c.checkCommonFields(&root, f)
@@ -81,6 +95,7 @@ func (f *Flag) checkWithoutEndDates() Problems {
 // checker collects the problems of one flag or segment.
 type checker struct {
 	problems Problems
+	limits   patternLimits
 	owner    string    // "flag" or "segment", the first part of every code
 	variants []Variant // the flag's variants, for validating references to them
 	patterns int       // patterns seen so far
@@ -365,7 +380,7 @@ func (c *checker) checkRuleID(at fieldPath, r *Rule, earlier []Rule) {
 // checkPattern validates a regular expression and adds its cost to the definition's total.
 func (c *checker) checkPattern(at fieldPath, text string, ignoreCase bool) {
 	c.parsed++
-	if c.parsed > maxParsedPatterns { // the definition has a problem already
+	if c.parsed > 4*c.limits.count { // the definition has a problem already, and parsing one more can take milliseconds
 		return
 	}
 	if len(text) > MaxPatternBytes {
@@ -378,24 +393,27 @@ func (c *checker) checkPattern(at fieldPath, text string, ignoreCase bool) {
 		return
 	}
 	program, err := syntax.Compile(parsed.Simplify())
-	if err != nil || len(program.Inst) > maxPatternCost {
+	if err != nil || len(program.Inst) > c.limits.cost {
 		c.add(at, "pattern.cost",
 			"the pattern is too complex: it compiles to more than %d instructions; use + or * instead of a large count such as {1,200}",
-			maxPatternCost)
+			c.limits.cost)
 		return
 	}
 	// The limits on the sum are reported once, at the pattern that breaks them.
-	before := c.patterns <= MaxPatterns && c.cost <= maxPatternsCost
+	before := c.patterns <= c.limits.count && c.cost <= maxPatternsCost
 	c.patterns++
 	c.cost += len(program.Inst)
-	if before && (c.patterns > MaxPatterns || c.cost > maxPatternsCost) {
-		c.add(at, "patterns", "too many patterns: at most %d, with %d instructions in total", MaxPatterns, maxPatternsCost)
+	if before && (c.patterns > c.limits.count || c.cost > maxPatternsCost) {
+		c.add(at, "patterns", "too many patterns: at most %d, with %d instructions in total", c.limits.count, maxPatternsCost)
 	}
 }
 
 // Check validates the segment in isolation and returns all problems.
-func (s *Segment) Check() Problems {
-	c := checker{owner: "segment"}
+func (s *Segment) Check() Problems { return s.CheckCompilable(NewestSchemaVersion) }
+
+// CheckCompilable is Check with the limits on patterns of a schema version.
+func (s *Segment) CheckCompilable(schemaVersion int) Problems {
+	c := checker{owner: "segment", limits: patternLimitsOf(schemaVersion)}
 	root := fieldPath{}
 	c.checkKey(root.at("key"), s.Key)
 	c.checkLine(root.at("name"), s.Name)

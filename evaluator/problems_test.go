@@ -28,7 +28,7 @@ func TestFlagCheck_ExplainsWrongWeightSum(t *testing.T) {
 func TestFlagCheck_SuggestsRemedyForCostlyPattern(t *testing.T) {
 	f, err := evaluator.DecodeFlag([]byte(flagFServingOnIf(`{"attribute":"a","operator":"matches","values":["^.{1,200}$"]}`)))
 	require.NoError(t, err)
-	problems := f.Check()
+	problems := f.CheckCompilable(evaluator.FirstSchemaVersion)
 	require.Len(t, problems, 1)
 	require.Contains(t, problems[0].Message, "use + or * instead of a large count")
 	require.Equal(t, "the pattern is too complex; at most 256 instructions", message.Recall(&problems[0], problems[0].Message).Stored)

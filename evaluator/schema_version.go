@@ -1,6 +1,10 @@
 package evaluator
 
-import "slices"
+import (
+	"slices"
+
+	"github.com/hoistflags/hoist/evaluator/pattern"
+)
 
 // FirstSchemaVersion is the schema version ("form") of definitions in the first release. Each later schema version has the number of the
 // state version that introduced it.
@@ -8,8 +12,9 @@ const FirstSchemaVersion = 1
 
 // Schema versions that added features.
 const (
-	schemaVersionShare    = 3 // the operator share, and weights without a variant
-	schemaVersionDialects = 3 // hash profiles; as, scalar and nested clauses; modulo and type
+	schemaVersionShare    = 3  // the operator share, and weights without a variant
+	schemaVersionDialects = 3  // hash profiles; as, scalar and nested clauses; modulo and type
+	schemaVersionPatterns = 13 // more and larger patterns; see patternLimitsOf
 )
 
 // SchemaVersion returns the oldest schema version that can represent f. A new field needs a case here, in schemaVersionOf or in
@@ -17,8 +22,10 @@ const (
 // subscribers never receive them.
 func (f *Flag) SchemaVersion() int {
 	schemaVersion := FirstSchemaVersion
+	var patterns patternCounter
 	for i := range f.Rules {
-		schemaVersion = max(schemaVersion, schemaVersionOf(f.Rules[i].If), f.Rules[i].Then.Split.schemaVersion())
+		clauses := f.Rules[i].If
+		schemaVersion = max(schemaVersion, schemaVersionOf(clauses), patterns.add(clauses), f.Rules[i].Then.Split.schemaVersion())
 	}
 	if f.Default != nil && f.Default.Split != nil {
 		schemaVersion = max(schemaVersion, HashSchemaVersion(f.Default.Split.Hash))
@@ -52,10 +59,36 @@ func (s *Split) fallsThrough() bool {
 // SchemaVersion returns the oldest schema version that can represent s.
 func (s *Segment) SchemaVersion() int {
 	schemaVersion := FirstSchemaVersion
+	var patterns patternCounter
 	for i := range s.Rules {
-		schemaVersion = max(schemaVersion, schemaVersionOf(s.Rules[i].If))
+		schemaVersion = max(schemaVersion, schemaVersionOf(s.Rules[i].If), patterns.add(s.Rules[i].If))
 	}
 	return schemaVersion
+}
+
+// patternCounter counts the patterns of one definition.
+type patternCounter int
+
+// add counts the patterns in clauses, and returns the oldest schema version whose limits allow them.
+func (count *patternCounter) add(clauses []Clause) int {
+	limits := patternLimitsOf(FirstSchemaVersion)
+	for c := range AllClauses(clauses) {
+		if c.Operator != OpMatches {
+			continue
+		}
+		if *count += patternCounter(len(c.Values)); int(*count) > limits.count {
+			return schemaVersionPatterns
+		}
+		for _, v := range c.Values {
+			if len(v.text) > MaxPatternBytes { // invalid in every version
+				continue
+			}
+			if size, err := pattern.Measure(patternText(v.text, c.IgnoreCase)); err == nil && size.Instructions > limits.cost {
+				return schemaVersionPatterns
+			}
+		}
+	}
+	return FirstSchemaVersion
 }
 
 func schemaVersionOf(clauses []Clause) int {

@@ -3,6 +3,6 @@
 package evaluator
 
 // NewestSchemaVersion is the newest schema version of definitions that this release reads.
-const NewestSchemaVersion = schemaVersionShare
+const NewestSchemaVersion = schemaVersionPatterns
 
 func nextReleaseOperator(string) *operator { return &unknownOperator }

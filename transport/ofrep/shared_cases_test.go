@@ -30,7 +30,7 @@ func TestOFREP_PassesSharedCases(t *testing.T) {
 				}
 			}
 			require.NoError(t, json.Unmarshal(data, &file))
-			n := apitest.NewNode(t)
+			n := apitest.NewNodeAtNewestVersion(t)
 			n.WriteDefinitions(t, file.Flags, file.Segments)
 			web, _ := apitest.StartServer(t, n)
 			behind := apitest.StartEdge(t, web.URL)

@@ -92,7 +92,7 @@ func TestHub_FiltersRecordsBySubscriberSchemaVersion(t *testing.T) {
 				require.Len(t, got, len(want[schemaVersion]), "form %d: %v", schemaVersion, got)
 			}
 		}
-		left := fmt.Sprint("form ", evaluator.NewestSchemaVersion)
+		const left = "form 3" // that of the operator share
 		put([]string{newerFlag}, nil)
 		hear(map[uint32]map[string]string{
 			1: {"newer": left, "needs": left}, newest: {"newer": newerFlag},

@@ -179,4 +179,7 @@ const (
 
 	ReleasedStages = 13 // a rejected stage or commit frees the parts of its write
 	StagedKills    = 13 // a kill of many flags displaces other staged writes, and needs only the permission to kill
+
+	ManyPatterns          = 13 // a flag or segment may have the patterns of this schema version
+	RecentlyEndedRollouts = 13 // ended rollouts are evicted in the order of their last change, not of their start
 )

@@ -103,7 +103,7 @@ func (s *sum) add(clauses []evaluator.Clause) {
 		for _, value := range clause.Values {
 			text := value.AsString()
 			s.patterns++
-			if s.patterns > evaluator.MaxPatterns || len(text) > evaluator.MaxPatternBytes {
+			if s.patterns > evaluator.MaxExtendedPatterns || len(text) > evaluator.MaxPatternBytes {
 				return
 			}
 			if clause.IgnoreCase {

@@ -292,7 +292,7 @@ def test_events_compare_large_snapshots_outside_the_event_loop(
 
 def test_cache_of_a_release_loads_and_is_checked(scripted: Scripted, connect: Connect, gate: Gate, tmp_path: Path) -> None:
     records = [*many(1), record("bad", 1, novelty=True), record("member", True, rules=IN_SEGMENT), segment("other")]
-    head = {"owner": ["shop", "dev", ""], "form": 3, "epoch": "e", "revision": 5, "changed": 5, "knownAt": 1.0, "flags": MANY + 2}
+    head = {"owner": ["shop", "dev", ""], "form": 13, "epoch": "e", "revision": 5, "changed": 5, "knownAt": 1.0, "flags": MANY + 2}
     lines = [json.dumps(head | {"edits": {"s": {"user-7": True}}}).encode(), *(base64.b64decode(str(r["body"])) for r in records)]
     lines[1] = json.dumps(json.loads(lines[1]), sort_keys=True).encode()  # the key is not the first field
     body, file = b"\n".join(lines), tmp_path / "flags"

@@ -103,7 +103,7 @@ export interface SegmentDefinition extends Prose {
 }
 
 /** The newest schema version of definitions that this package reads. Servers withhold definitions that need a newer version. */
-export const SCHEMA_VERSION = 3;
+export const SCHEMA_VERSION = 13;
 
 /** Throws the TypeError for an invalid definition. */
 export function reject(why: string): never {

@@ -20,6 +20,7 @@ import (
 	"github.com/hoistflags/hoist/cmd/hoist/internal/keyfile"
 	"github.com/hoistflags/hoist/cmd/hoist/internal/output"
 	"github.com/hoistflags/hoist/cmd/hoist/internal/remote"
+	"github.com/hoistflags/hoist/evaluator"
 	hoistv1 "github.com/hoistflags/hoist/transport/api/hoist/v1"
 )
 
@@ -155,6 +156,11 @@ func warnOfFileNames(a *command.App, keys []string) {
 // progress. It is still a single request, because batches could leave a segment half written.
 func writeKeys(cmd *cobra.Command, a *command.App, w *command.Writing, segment, pastTense string, keys int,
 	call func(context.Context, *remote.Node, *hoistv1.WriteOptions) (*hoistv1.SegmentReceipt, error)) error {
+	// A small server would reject such a request for its size, and suggest more memory.
+	if keys > evaluator.MaxSegmentKeys && cmd.Name() != "remove" {
+		return failure.New("divide the keys between several segments",
+			"too many keys: %d, but a segment lists at most %d", keys, evaluator.MaxSegmentKeys)
+	}
 	large := keys >= progressKeyThreshold
 	if large && !cmd.Flags().Changed("timeout") {
 		a.Timeout += (time.Duration(keys) * timeoutPerKey).Round(time.Second)

@@ -14,7 +14,7 @@ from .hashes import UNITS, salted, unit_start
 from .members import parse_segment
 from .values import TARGETING_KEY, Context, Scalar, selector
 
-SCHEMA_VERSION = 3
+SCHEMA_VERSION = 13
 """The newest schema version of definitions that this package reads. Servers withhold definitions that need a newer version."""
 
 Reason: TypeAlias = Literal["STATIC", "DEFAULT", "TARGETING_MATCH", "SPLIT", "DISABLED", "PREREQUISITE_FAILED", "ERROR"]

@@ -21,7 +21,7 @@ public final class Environment {
   public static final String SEGMENT = "segment/";
 
   /** The newest schema version of definitions that this release reads. */
-  public static final int SCHEMA_VERSION = 3;
+  public static final int SCHEMA_VERSION = 13;
 
   /**
    * Beyond this many flags, a checked flag is kept in its deferred form. The garbage collector

@@ -13,9 +13,10 @@ import (
 )
 
 const (
-	connectionsPerRound = 3               // to a single address
-	connectionsToLeader = 8               // to a single address, for a call that needs a server with a leader
-	hedgeDelay          = 3 * time.Second // the silence after which a hedged call is also sent on another connection
+	connectionsPerRound = 3                      // to a single address
+	connectionsToLeader = 8                      // to a single address, for a call that needs a server with a leader
+	hedgeDelay          = 200 * time.Millisecond // the silence after which a hedged call is also sent on another connection
+	lateHedgeDelay      = 3 * time.Second        // the same once every server has had its turn, so that a slow cluster gets few copies
 	firstRoundPause     = 50 * time.Millisecond
 	longestRoundPause   = 500 * time.Millisecond
 	shortestAttempt     = 100 * time.Millisecond
@@ -148,10 +149,14 @@ func (l *retryLoop) startAttempt(ctx context.Context) <-chan time.Time {
 	if l.running >= max(servers, connectionsToLeader) {
 		return nil
 	}
-	if l.pool.timeout > 0 { // every server gets a turn within the timeout
-		return time.After(min(hedgeDelay, l.pool.timeout/time.Duration(max(servers, connectionsPerRound))))
+	delay, turns := lateHedgeDelay, max(servers, connectionsPerRound)
+	if l.running < turns {
+		delay = hedgeDelay
 	}
-	return time.After(hedgeDelay)
+	if l.pool.timeout > 0 { // every server gets a turn within the timeout
+		delay = min(delay, l.pool.timeout/time.Duration(turns))
+	}
+	return time.After(delay)
 }
 
 // scheduleAttempt returns a channel that fires when the attempt after a failed one is due, or nil if there is none.

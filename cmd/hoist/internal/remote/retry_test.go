@@ -60,8 +60,9 @@ func TestPool_RetriesWrites(t *testing.T) {
 		"bad token behind one":      {servers: 1, steps: "AUTH_TOKEN", want: "AUTH_TOKEN", attempts: 3},
 		"rebuilt server":            {servers: 3, steps: "AUTH_TOKEN ok", want: "ok", attempts: 2},
 		"slow write":                {servers: 1, steps: "ok/8s", want: "ok", attempts: 1, took: 8 * time.Second},
-		"slow kill":                 {servers: 1, hedged: true, steps: "ok/8s", want: "ok", attempts: 3, took: 8 * time.Second},
-		"hung kill":                 {servers: 1, hedged: true, steps: "ok/1h ok", want: "ok", attempts: 2, took: hedgeDelay},
+		"slow kill":                 {servers: 1, hedged: true, steps: "ok/8s", want: "ok", attempts: 5, took: 8 * time.Second},
+		"hung kill":                 {servers: 1, hedged: true, steps: "ok/1h ok", want: "ok", attempts: 2, took: 200 * time.Millisecond},
+		"two hung servers":          {servers: 3, hedged: true, steps: "ok/1h ok/1h ok", want: "ok", attempts: 3, took: 400 * time.Millisecond},
 		"hung kill, then no quorum": {servers: 1, hedged: true, steps: "ok/1h NO_QUORUM", want: "timeout", took: 10 * time.Second},
 		"deadline keeps the cause":  {servers: 1, await: true, steps: "NO_QUORUM/3s", want: "NO_QUORUM", took: 6 * time.Second},
 	} {

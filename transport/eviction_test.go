@@ -63,23 +63,26 @@ func TestEviction_SendsFlagsThenGoAwayAndClosesConnection(t *testing.T) {
 	}
 }
 
-func TestEviction_IsPacedAndOnlyWhileStale(t *testing.T) {
+func TestEviction_IsSlowOnlyForStreamsThatBeganOnStaleServer(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		n := apitest.NewNode(t)
 		web, _, stop := apitest.StartInMemoryServer(t, n)
 		defer stop()
 		var ended atomic.Int32
-		for range 250 {
-			stream, err := hoistv1connect.NewSyncServiceClient(web, "http://node").Follow(t.Context(), &hoistv1.FollowRequest{})
-			require.NoError(t, err)
-			go func() {
-				defer stream.Close()
-				for stream.Receive() {
-					if stream.Msg().GetGoAway() != nil {
-						ended.Add(1)
+		openStreams := func() {
+			ended.Store(0)
+			for range 450 {
+				stream, err := hoistv1connect.NewSyncServiceClient(web, "http://node").Follow(t.Context(), &hoistv1.FollowRequest{})
+				require.NoError(t, err)
+				go func() {
+					defer stream.Close()
+					for stream.Receive() {
+						if stream.Msg().GetGoAway() != nil {
+							ended.Add(1)
+						}
 					}
-				}
-			}()
+				}()
+			}
 		}
 		endedAfter := func(d, age time.Duration) int {
 			n.SetAge(age)
@@ -87,10 +90,15 @@ func TestEviction_IsPacedAndOnlyWhileStale(t *testing.T) {
 			synctest.Wait()
 			return int(ended.Load())
 		}
+		openStreams()
 		require.Zero(t, endedAfter(11*time.Second, 5*time.Second))
-		require.Equal(t, 200, endedAfter(2*time.Second, 6*time.Second))
+		require.Equal(t, 450, endedAfter(time.Second, 6*time.Second))
+
+		openStreams()
+		require.Zero(t, endedAfter(time.Second, 6*time.Second))
+		require.Equal(t, 100, endedAfter(time.Second, 6*time.Second))
+		require.Equal(t, 200, endedAfter(time.Second, 6*time.Second))
 		require.Equal(t, 200, endedAfter(10*time.Second, 0))
-		require.Equal(t, 250, endedAfter(2*time.Second, 6*time.Second))
 	})
 }
 
@@ -115,20 +123,28 @@ func startStaleEdge(t *testing.T) *http.Client {
 	replica, err := client.OpenReplica(client.ReplicaConfig{Addresses: []string{"http://node"}, HTTPClient: upstream, Environment: "dev"})
 	require.NoError(t, err)
 	require.NoError(t, replica.Ready(t.Context()))
-	followed := []transport.Followed{{Environment: "dev", Replica: replica}}
-	edge, err := transport.NewEdge(transport.EdgeConfig{Followed: followed, NoAuth: true})
-	require.NoError(t, err)
-	listener := apitest.NewPipeListener()
-	go edge.Serve(listener)
-	web := &http.Client{Transport: &http.Transport{DialContext: listener.Dial}}
+	web, stopEdge := startEdgeOf(t, replica)
 	t.Cleanup(func() {
-		web.CloseIdleConnections()
-		require.NoError(t, edge.Close())
+		stopEdge()
 		require.NoError(t, replica.Close())
 	})
 	stop()
 	time.Sleep(65 * time.Second)
 	return web
+}
+
+// startEdgeOf serves a replica of dev as an edge inside a synctest bubble.
+func startEdgeOf(t *testing.T, replica *client.Replica) (web *http.Client, stop func()) {
+	followed := []transport.Followed{{Environment: "dev", Replica: replica}}
+	edge, err := transport.NewEdge(transport.EdgeConfig{Followed: followed, NoAuth: true})
+	require.NoError(t, err)
+	listener := apitest.NewPipeListener()
+	go edge.Serve(listener)
+	web = &http.Client{Transport: &http.Transport{DialContext: listener.Dial}}
+	return web, func() {
+		web.CloseIdleConnections()
+		require.NoError(t, edge.Close())
+	}
 }
 
 func TestEviction_StaleEdgeKeepsEventStreamForAMinute(t *testing.T) {

@@ -109,13 +109,13 @@ func (s *Server) prepareEviction(ctx context.Context, r *hoistv1.FollowRequest) 
 		return nil
 	}
 	if r.GetPoll() || r.GetRevision() == stream.HeadRevision { // these streams end by themselves
-		if s.evictor.ShouldEvict() {
+		if s.evictor.ShouldClose() {
 			reconnect.AfterCall(ctx, model.KindBehind)
 		}
 		return nil
 	}
 	s.evictor.CloseWithCall(ctx)
-	return s.evictor.ShouldEvict
+	return s.evictor.ForStream()
 }
 
 // sendFrames sends the frames that next returns, until the stream ends or next parks the cursor. The error is nil, an *model.Error or the

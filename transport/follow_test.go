@@ -132,7 +132,7 @@ func TestFollow_WaitsForLaggingServer(t *testing.T) {
 	})
 }
 
-func TestFollow_SendsProgressEveryTwoSeconds(t *testing.T) {
+func TestFollow_SendsProgressEverySecond(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		n := apitest.NewGoldenNode(t)
 		n.DataAge = 70 * time.Millisecond
@@ -147,7 +147,8 @@ func TestFollow_SendsProgressEveryTwoSeconds(t *testing.T) {
 			mark := f.nextFrame().GetProgress()
 			require.EqualValues(t, 43, mark.GetRevision(), "a change elsewhere moves the mark")
 			require.EqualValues(t, 70, mark.GetAgeMs())
-			require.Equal(t, time.Duration(i+1)*2*time.Second, time.Since(began))
+			require.EqualValues(t, 2000, mark.GetLateAfterMs())
+			require.Equal(t, time.Duration(i+1)*time.Second, time.Since(began))
 		}
 	})
 }
@@ -161,12 +162,23 @@ func TestFollow_SendsGoAway(t *testing.T) {
 			require.Equal(t, 1, server.Feeds())
 			stopped := make(chan struct{})
 			go func() { stop(); close(stopped) }()
-			require.EqualValues(t, 3000, f.nextFrame().GetGoAway().GetRetryWithinMs())
+			require.EqualValues(t, 500, f.nextFrame().GetGoAway().GetRetryWithinMs())
 			require.False(t, f.stream.Receive())
 			require.NoError(t, f.stream.Err())
 			f.close()
 			<-stopped
 			require.Zero(t, server.Feeds())
+		})
+	})
+	t.Run("later for a subscriber that returns during the drain", func(t *testing.T) {
+		synctest.Test(t, func(t *testing.T) {
+			web, server, stop := apitest.StartInMemoryServer(t, apitest.NewGoldenNode(t))
+			defer stop()
+			server.StartDrain(time.Minute)
+			f := openFollowStream(t, web, "http://node", &hoistv1.FollowRequest{Epoch: apitest.Epoch, Revision: 42})
+			defer f.close()
+			require.NotNil(t, f.nextFrame().GetProgress())
+			require.EqualValues(t, 3000, f.nextFrame().GetGoAway().GetRetryWithinMs())
 		})
 	})
 	t.Run("at its age, 30 min give or take a fifth", func(t *testing.T) {

@@ -93,7 +93,7 @@ func replicaCheckoutVariant(r *client.Replica) string {
 	return r.Evaluate("checkout", evaluator.NewContext("u")).Variant
 }
 
-// A replica tolerates ten seconds of silence. After fifteen it drops the connection, reports that, keeps serving and reconnects.
+// A replica keeps a silent stream while no other one responds. After fifteen seconds it drops the connection, reports that, keeps serving and reconnects.
 func TestReplica_ReconnectsAfterSilentUpstream(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		n := apitest.NewNode(t)
@@ -116,7 +116,7 @@ func TestReplica_ReconnectsAfterSilentUpstream(t *testing.T) {
 		unfreeze()
 		synctest.Wait()
 		require.Equal(t, "off", replicaCheckoutVariant(r))
-		require.Equal(t, 1, ice.dialCount(), "the connection was not closed")
+		require.True(t, r.Status().Connected)
 
 		unfreeze = ice.freeze()
 		n.PutFlagJSON(t, apitest.BoolFlagServing("checkout", "on"))

@@ -76,10 +76,10 @@ func TestSDK_LeavesStaleServer(t *testing.T) {
 	})
 }
 
-// An edge does not evict its subscribers, so they leave by themselves.
-func TestReplica_SpreadsReconnectionsToStaleEdge(t *testing.T) {
+// An edge does not evict its subscribers, so they keep looking for another one. Without the edge's pace, they would open 9,000 streams.
+func TestReplica_PacesAttemptsAtStaleEdge(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		const replicas = 100
+		const replicas = 1000
 		web := startStaleEdge(t)
 		connections := &connectionFreezer{}
 		connections.attachTo(web)
@@ -88,13 +88,31 @@ func TestReplica_SpreadsReconnectionsToStaleEdge(t *testing.T) {
 			require.NoError(t, err)
 			defer r.Close()
 		}
-		reconnectionsAfter := func(d time.Duration) int {
-			time.Sleep(d)
-			return connections.dialCount() - replicas
+		time.Sleep(10 * time.Second)
+		attempts := connections.dialCount() - replicas
+		require.Greater(t, attempts, replicas)
+		require.Less(t, attempts, 3*replicas)
+	})
+}
+
+// Each hop adds to the age of the flags, which must not make a healthy stream late.
+func TestReplica_KeepsHealthyStreamBehindEdges(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		web, _, stop := apitest.StartInMemoryServer(t, apitest.NewNode(t))
+		defer stop()
+		for hop := 1; hop <= 3; hop++ {
+			connections := &connectionFreezer{}
+			connections.attachTo(web)
+			r, err := client.OpenReplica(client.ReplicaConfig{Addresses: []string{"http://node"}, HTTPClient: web, Environment: "dev"})
+			require.NoError(t, err)
+			defer r.Close()
+			time.Sleep(time.Minute + 900*time.Millisecond) // the next hop's marks come just before this one's
+			require.Equal(t, 1, connections.dialCount())
+			require.Equal(t, time.Duration(hop)*2*time.Second, r.LateAfter())
+			var stopEdge func()
+			web, stopEdge = startEdgeOf(t, r)
+			defer stopEdge()
 		}
-		require.Zero(t, reconnectionsAfter(30*time.Second))
-		require.Less(t, reconnectionsAfter(3*time.Second), replicas*2/3)
-		require.Equal(t, replicas, reconnectionsAfter(7*time.Second), "all have left within 40 s")
 	})
 }
 

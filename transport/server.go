@@ -252,6 +252,12 @@ func newServer(cfg Config, from source.Source, k auth.TokenSource) (*Server, err
 		Age: func(tenant, environment string) time.Duration {
 			return from.Age(model.Scope{Tenant: tenant, Environment: environment})
 		},
+		UpstreamLateAfter: func(tenant, environment string) time.Duration {
+			if e, ok := from.(*edge); ok {
+				return e.replica(model.Scope{Tenant: tenant, Environment: environment}).LateAfter()
+			}
+			return 0
+		},
 		LoggedFor: func(tenant string, revision uint64, at int64) bool {
 			return cfg.Store.State().AuditedFor(tenant, revision, at)
 		},

@@ -117,7 +117,7 @@ func (r *Replica) restore() {
 		r.logger.Warn("the cache file was written with another token, and may belong to another tenant; set the option Tenant",
 			slog.String("file", r.cache.path))
 	}
-	r.needsSnapshot = k.formatChanged || tenantUnknown
+	r.needsSnapshot.Store(k.formatChanged || tenantUnknown)
 	r.setUnreadable(k.unread)
 	r.publish(k.snapshot, k.position.Revision, true)
 	r.setStatus(Status{Position: k.position, Err: errNotYet})

@@ -116,7 +116,7 @@ func TestCache_FileWithoutTokenHashResumesOnlyForNamedTenant(t *testing.T) {
 		r.restore()
 		require.Equal(t, "v", r.Evaluate("a", &evaluator.Context{}).Variant)
 		require.False(t, r.start.otherToken)
-		request, _ := r.resume()
+		request, _ := r.resume(false)
 		require.Equal(t, wantEpoch, request.GetEpoch())
 	}
 }

@@ -18,7 +18,7 @@ import (
 	"github.com/hoistflags/hoist/transport/internal/report"
 )
 
-// Servers send a progress mark every 2 s. The default tolerates several lost marks, even behind a chain of edges. Below the minimum,
+// Servers send a progress mark every second. The default tolerates several lost marks, even behind a chain of edges. Below the minimum,
 // healthy data would occasionally count as stale. The minimum also catches a missing unit: StaleAfter: 30 means 30 ns.
 const (
 	defaultStaleAfter = 15 * time.Second
@@ -85,6 +85,9 @@ type Config struct {
 }
 
 // Client evaluates the flags of one environment in memory. It is safe for concurrent use.
+//
+// A nil Client, which Open returns with an error, has no flags: getters return the caller's defaults with the error code
+// PROVIDER_NOT_READY, nothing is reported, and Close does nothing.
 type Client struct {
 	*clientState
 	request *counter.Request // set only in a result of WithContext
@@ -171,9 +174,22 @@ func Serving(live *evaluator.Live, hooks ...func(Exposure)) *Client {
 	return &Client{clientState: &clientState{live: live, evaluated: live, hooks: hooks}}
 }
 
+// emptyClient stands in for a nil Client.
+var emptyClient = Serving(evaluator.NewLive(evaluator.EmptySnapshot("")))
+
+func (c *Client) orEmpty() *Client {
+	if c == nil {
+		return emptyClient
+	}
+	return c
+}
+
 // Ready waits for a server's flags, or falls back to the cache file: see Config.CacheWait. When ctx ends first it also falls back, and
 // without a cache file returns an error that names the cause.
 func (c *Client) Ready(ctx context.Context) error {
+	if c == nil {
+		return fmt.Errorf("no flags: %w", errNilClient)
+	}
 	if c.replica == nil {
 		return nil
 	}
@@ -189,6 +205,9 @@ func (c *Client) Ready(ctx context.Context) error {
 
 // Status returns the served position, its age and the connection state.
 func (c *Client) Status() Status {
+	if c == nil {
+		return Status{Err: errNilClient}
+	}
 	if c.replica == nil {
 		s := c.live.Snapshot()
 		if c.offline() {
@@ -206,7 +225,7 @@ func (c *Client) Status() Status {
 // Unreadable returns the keys of flags that require a newer release of this package. Getters serve their last known definition, or else the
 // caller's default.
 func (c *Client) Unreadable() []string {
-	if c.replica == nil {
+	if c == nil || c.replica == nil {
 		return nil
 	}
 	return c.replica.Unreadable()
@@ -214,6 +233,7 @@ func (c *Client) Unreadable() []string {
 
 // Snapshot returns the current flags and segments. A snapshot is immutable; call Snapshot again to see later changes.
 func (c *Client) Snapshot() *evaluator.Snapshot {
+	c = c.orEmpty()
 	c.use.Whole() // evaluations on the snapshot cannot be attributed to flags
 	return c.live.Snapshot()
 }
@@ -221,7 +241,7 @@ func (c *Client) Snapshot() *evaluator.Snapshot {
 // Close ends the subscription, sends pending events and usage, and saves the cache file, waiting at most 5 s. Getters
 // continue to serve the last known flags, and log one warning once those are stale.
 func (c *Client) Close() error {
-	if c.replica == nil {
+	if c == nil || c.replica == nil {
 		return nil
 	}
 	c.closed.Store(true)

@@ -26,6 +26,7 @@ type clientFlag struct {
 // ClientFlags records no exposures and calls no hooks, because the browser reports the flags that it reads. It fails if no flags have
 // arrived, or if they are stale and Config.WhenStale is not ServeStale; render the page without a bootstrap value then.
 func (c *Client) ClientFlags(evalContext *evaluator.Context) (json.RawMessage, error) {
+	c = c.orEmpty()
 	evalContext = cmp.Or(evalContext, &c.emptyContext)
 	if c.closed.Load() {
 		c.warnIfStale()

@@ -31,6 +31,7 @@ type Event struct {
 // Events yields the client's events until ctx ends. It starts with the current state: EventReady or EventStale, as soon as Ready would
 // return. For a slow consumer, several changes are coalesced into one event.
 func (c *Client) Events(ctx context.Context) iter.Seq[Event] {
+	c = c.orEmpty()
 	return func(yield func(Event) bool) {
 		e := &eventCursor{client: c}
 		for ctx.Err() == nil {

@@ -1,13 +1,14 @@
 package client
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"log/slog"
+	"maps"
 	"math/rand/v2"
 	"slices"
+	"sync"
 	"time"
 
 	"github.com/hoistflags/hoist/evaluator"
@@ -15,61 +16,79 @@ import (
 	hoistv1 "github.com/hoistflags/hoist/transport/api/hoist/v1"
 )
 
-// unconfirmedJitter is the longest random delay before a subscriber leaves a stream whose flags are unconfirmed. All subscribers of a
-// server notice that at the same time, and must not reconnect together.
-const unconfirmedJitter = 7 * time.Second
+// oldAge is the age of a progress mark that causes a warning.
+const oldAge = 15 * time.Second
 
 // harmlessAge is the age of the flags below which a broken stream causes no warning. It is below idleTimeout, so a silent stream does.
 const harmlessAge = 10 * time.Second
 
-// run keeps one stream open, failing over to each address in turn. It starts at a random address to spread clients across the cluster.
+// run serves one stream after another. It starts at a random address to spread clients across the cluster.
 func (r *Replica) run(ctx context.Context) {
-	failures, rejections := 0, 0
-	for node := rand.IntN(len(r.nodes)); ctx.Err() == nil; {
-		timeout := idleTimeout
-		if !r.polling.active || r.Status().Connected || failures < len(r.nodes)-1 {
-			timeout = firstFrameTimeout
+	node := rand.IntN(len(r.nodes))
+	var successor *subscription
+	for ctx.Err() == nil {
+		s := successor
+		if s == nil {
+			if s = r.search(ctx, node, nil); s == nil {
+				return
+			}
 		}
-		polled := r.polling.active
-		progressed, pause, err := r.follow(ctx, r.nodes[node], timeout)
-		if progressed {
-			failures = 0
+		var pause time.Duration
+		var err error
+		successor, pause, err = r.serve(ctx, s)
+		if successor != nil {
+			continue
 		}
-		if errors.Is(err, errReconnect) {
+		r.markSynced()
+		node = (s.node + 1) % len(r.nodes)
+		switch {
+		case ctx.Err() != nil:
+			return
+		case errors.Is(err, errReconnect):
 			if r.ownedClient != nil {
 				r.ownedClient.CloseIdleConnections() // they may have died while the process was frozen
 			}
+			node = s.node
 			continue
-		}
-		unconfirmed := errors.Is(err, errUnconfirmed)
-		if err != nil && !unconfirmed && ctx.Err() == nil {
-			pause = backoff.Delay(failures, r.outage.duration())
-			if r.start.awaitingFirstResponse() && failures < len(r.nodes)-1 {
-				pause = 0 // try every address before the cache wait ends
-			}
-			r.recordDisconnect(ctx, r.nodes[node], pause, err)
-			if connectionRefused(err) {
-				rejections++
-			}
-			if failures++; failures == len(r.nodes) && r.start.awaitingFirstResponse() {
-				r.start.failed.open()
-				if rejections == failures {
-					r.fallBack(slog.LevelWarn, "every address refused the connection")
-				}
-			}
+		case err != nil:
+			r.recordFailure(ctx, s, err)
+			pause = r.failurePause()
+		case s.request.GetPoll() && !s.lateness.hasOldMark(): // a poll ends without a reason to leave its server
+			node = s.node
 		}
 		select {
 		case <-time.After(pause):
 		case <-r.reconnect:
 		case <-ctx.Done():
 		}
-		if unconfirmed {
-			r.closeIdleConnections() // a load balancer can choose another server only for a new connection
-		}
-		if !polled || err != nil || r.Position().Age() > idleTimeout { // a poll ends without a reason to leave its server
-			node = (node + 1) % len(r.nodes)
+	}
+	if successor != nil {
+		successor.close()
+	}
+}
+
+// recordFailure handles the failure of a stream while no other stream is served.
+func (r *Replica) recordFailure(ctx context.Context, s *subscription, err error) {
+	r.failures++
+	if s.timedOut() && s.firstMark.IsZero() {
+		r.polling.active = true
+	}
+	r.recordDisconnect(ctx, r.nodes[s.node], err)
+	if !r.start.awaitingFirstResponse() {
+		return
+	}
+	r.start.refused[s.node] = connectionRefused(err)
+	if len(r.start.refused) == len(r.nodes) {
+		r.start.failed.open()
+		if !slices.Contains(slices.Collect(maps.Values(r.start.refused)), false) {
+			r.fallBack(slog.LevelWarn, "every address refused the connection")
 		}
 	}
+}
+
+// failurePause returns the backoff of a replica without a stream. It grows once every address could have failed.
+func (r *Replica) failurePause() time.Duration {
+	return backoff.Delay(max(r.failures-len(r.nodes), 0), r.outage.duration())
 }
 
 // closeIdleConnections makes the next request open a new connection, if the HTTP client supports that.
@@ -80,16 +99,17 @@ func (r *Replica) closeIdleConnections() {
 }
 
 // resume returns the request for the next stream, and an assembly that continues from the served state.
-func (r *Replica) resume() (*hoistv1.FollowRequest, *assembly) {
-	s, at := r.live.Snapshot(), r.Position()
-	a := &assembly{snapshot: s, unread: r.Unreadable(), unverified: r.needsSnapshot}
-	if !r.needsSnapshot {
+func (r *Replica) resume(poll bool) (*hoistv1.FollowRequest, *assembly) {
+	served := r.state.Load()
+	s, at := served.snapshot, served.Position
+	a := &assembly{snapshot: s, unread: served.unreadable, unverified: r.needsSnapshot.Load()}
+	if !a.unverified {
 		a.epoch, a.revision = at.Epoch, at.Revision
 	}
 	request := &hoistv1.FollowRequest{
 		Epoch: a.epoch, Revision: at.Revision, ReportsUse: r.use != nil, Form: evaluator.NewestSchemaVersion,
 		MemberEdits: true, Client: r.reports.Client(),
-		Poll: r.polling.active, Owners: true, HasOwners: s.HasOwners(), SameToken: r.sameToken,
+		Poll: poll, Owners: true, HasOwners: s.HasOwners(), SameToken: r.sameToken.Load(),
 	}
 	if at.Epoch != "" {
 		request.LastChange = &hoistv1.LastChange{Epoch: at.Epoch, Revision: s.Revision(), ChangedAt: s.ChangedAt()}
@@ -124,7 +144,7 @@ func (r *Replica) setUnreadable(unread []string) {
 }
 
 // recordDisconnect logs a stream failure and updates the status.
-func (r *Replica) recordDisconnect(ctx context.Context, node *Services, pause time.Duration, err error) {
+func (r *Replica) recordDisconnect(ctx context.Context, node *Services, err error) {
 	status := r.Status()
 	isHarmless := r.outage.err == nil && status.Connected && status.Age() < harmlessAge // unless the next stream fails too
 	status.Connected, status.Err = false, fmt.Errorf("following %s: %w", node.address, err)
@@ -136,20 +156,19 @@ func (r *Replica) recordDisconnect(ctx context.Context, node *Services, pause ti
 	if r.Position().Epoch == "" {
 		message = "flag stream failed; no flags have arrived yet"
 	}
-	r.logger.Log(ctx, level, message,
-		slog.String("upstream", node.address), slog.Any("error", err), slog.Duration("pause", pause))
+	r.logger.Log(ctx, level, message, slog.String("upstream", node.address), slog.Any("error", err))
 	r.setStatus(status)
 }
 
 // logMark logs the first progress mark, the first one that shows old flags, and the recovery after a warning.
 func (r *Replica) logMark(a *assembly, age time.Duration, isFirst bool) {
-	isRecovery := r.warned && r.outage.err == nil && age <= idleTimeout
+	isRecovery := r.warned && r.outage.err == nil && age <= oldAge
 	if isFirst || isRecovery {
 		r.logger.Info("following", slog.String("epoch", a.epoch), slog.Uint64("revision", a.revision))
 	}
 	if isRecovery {
 		r.warned = false
-	} else if !r.warned && age > idleTimeout {
+	} else if !r.warned && age > oldAge {
 		r.warned = true
 		r.logger.Warn("the upstream has lost contact with its cluster; serving the last known flags", slog.Duration("age", age))
 	}
@@ -161,87 +180,85 @@ func Backoff(failures int) time.Duration {
 	return backoff.Delay(failures, backoff.EarlyPeriod)
 }
 
-// follow reads one stream until it ends. A nil error means that the server sent a go-away. Then, and with errUnconfirmed, pause is
-// the delay before the next stream. A timer cancels an idle stream, because a half-open connection can persist for hours. timeout
-// applies to the first frame, and unless the request is a poll, to every frame up to the first progress mark.
-func (r *Replica) follow(ctx context.Context, node *Services, timeout time.Duration) (progressed bool, pause time.Duration, err error) {
-	ctx, cancel := context.WithCancelCause(ctx)
-	defer cancel(nil)
-	began, jitter := time.Now(), rand.N(unconfirmedJitter)
-	alarm := time.AfterFunc(timeout, func() { cancel(errIdle) })
-	defer alarm.Stop()
-	r.upstream.Store(node)
-	request, a := r.resume()
-	covered, confirmed := r.confirmRequests.Load(), false
-	var firstMark time.Time
-	failed := func(err error) error {
-		if !errors.Is(context.Cause(ctx), errIdle) {
-			return err
-		}
-		r.closeIdleConnections() // they may be half-open too, and the next stream would use one
-		if !firstMark.IsZero() {
-			return fmt.Errorf("no data received for %s", timeout)
-		}
-		r.polling.active = true
-		return fmt.Errorf("no data received for %s; the server is unreachable, or a proxy may be buffering the stream", timeout)
-	}
-	stream, err := node.Sync.Follow(ctx, request)
-	if err != nil {
-		return false, 0, failed(err)
-	}
-	defer stream.Close() //nolint:errcheck // the stream is over, why is returned
+// serve applies the frames of s, and closes it. If a search has replaced s, serve returns the successor. Otherwise a nil error means that
+// the server sent a go-away, and pause is the delay before the next stream.
+func (r *Replica) serve(ctx context.Context, s *subscription) (successor *subscription, pause time.Duration, err error) {
+	var supervisor sync.WaitGroup
+	var found *subscription
+	defer func() {
+		s.close()
+		supervisor.Wait()
+		successor = found
+	}()
+	r.upstream.Store(r.nodes[s.node])
 	reports := r.reports.NewStream()
 	ahead := &readAhead{kills: r.kills}
-	for m, sentAt := range ahead.frames(stream, func() { cancel(nil) }) {
-		if firstMark.IsZero() && m.GetProgress() != nil {
-			firstMark = sentAt
-		}
-		if request.GetPoll() {
-			sentAt = began // the frame may have waited in a buffer since then
-		}
-		if request.GetPoll() || !firstMark.IsZero() {
-			timeout = idleTimeout
-		}
-		alarm.Reset(timeout)
+	supervised, confirmed := false, false
+	for m, sentAt := range ahead.frames(s.next, func() { s.cancel(nil) }) {
 		if away := m.GetGoAway(); away != nil {
-			if request.GetPoll() {
-				r.polling.finish(firstMark, r.logger)
+			if s.request.GetPoll() {
+				r.polling.finish(s.firstMark, r.logger)
+				_ = s.stream.Close() // before the cancellation, so that the connection is used again
 			}
-			return progressed, rand.N(max(time.Duration(away.GetRetryWithinMs())*time.Millisecond, time.Millisecond)), nil
+			return nil, rand.N(max(time.Duration(away.GetRetryWithinMs())*time.Millisecond, time.Millisecond)), nil
 		}
 		r.reports.Negotiate(m)
-		published, err := r.applyFrame(a, m, covered, sentAt)
+		published, err := r.applyFrame(s.assembly, m, s.covered, sentAt)
 		if err != nil {
 			if gap := (*gapError)(nil); errors.As(err, &gap) {
-				r.needsSnapshot = true
+				r.needsSnapshot.Store(true)
 			}
-			return progressed, 0, err
+			return nil, 0, err
 		}
 		if published {
 			ahead.published()
+			r.failures = 0
 		}
 		reports.Observe(m, published)
-		if published && m.GetProgress() != nil && !confirmed {
+		mark := m.GetProgress()
+		if mark == nil {
+			continue
+		}
+		if published {
+			r.observeMark(mark)
+		}
+		if published && !confirmed {
 			confirmed = true
-			go r.reconnectOnRequest(ctx, covered, cancel)
+			go r.reconnectOnRequest(s.ctx, s.covered, s.cancel)
 		}
-		progressed = progressed || r.Status().Connected // the backoff resets only after a stream has published data
-		// The server responds, but has had no leader contact for a long time.
-		if time.Since(began) > unconfirmedWait+jitter && r.Position().Age() > idleTimeout+jitter {
-			return progressed, Backoff(0), errUnconfirmed // it may be partitioned, so try another
+		if !supervised { // from now on, the stream cannot change the history
+			supervised = true
+			supervisor.Add(1)
+			go func() {
+				defer supervisor.Done()
+				if found = r.supervise(ctx, s); found != nil {
+					s.cancel(nil)
+				}
+			}()
 		}
 	}
-	if errors.Is(context.Cause(ctx), errReconnect) {
-		return progressed, 0, errReconnect
+	if errors.Is(context.Cause(s.ctx), errReconnect) {
+		return nil, 0, errReconnect
 	}
-	return progressed, 0, failed(cmp.Or(stream.Err(), errEnded))
+	return nil, 0, s.err
 }
 
-var (
-	errIdle        = errors.New("silent")
-	errUnconfirmed = errors.New("the server has not confirmed the flags as current")
-	errEnded       = errors.New("the stream ended without a go-away")
-)
+// observeMark handles a progress mark that was served.
+func (r *Replica) observeMark(mark *hoistv1.Progress) {
+	r.lateAfter.Store(int64(lateAfterOf(mark)))
+	r.lateAttempts.recordMark(mark)
+	if !isOld(mark) {
+		r.markSynced()
+	}
+}
+
+// markSynced lets the start complete, if a mark was served. An old mark alone does not do that, because a short-lived process would
+// miss the kills that another server has. It takes the end of its stream, or a search that has tried every address.
+func (r *Replica) markSynced() {
+	if r.sameToken.Load() && r.start.synced.open() && r.cache == nil {
+		r.start.ready.open()
+	}
+}
 
 // applyFrame applies one frame and publishes the result, unless it is older than the served state in the same history. covered is the
 // number of WaitCurrent calls that preceded the stream, and sentAt is when the server sent the frame.
@@ -289,21 +306,18 @@ func (r *Replica) applyFrame(a *assembly, m *hoistv1.FollowResponse, covered uin
 		status.Revision = min(served.Revision, a.revision)
 		r.setStatus(status)
 	}
-	a.reset, r.needsSnapshot = false, false
+	a.reset = false
+	r.needsSnapshot.Store(false)
 	r.publish(a.snapshot, a.revision, otherHistory)
 	r.setUnreadable(a.unread)
 	if mark {
-		age, isFirst := time.Duration(m.GetProgress().GetAgeMs())*time.Millisecond, !r.start.synced.isOpen()
-		if r.outage.isEndedBy(sentAt, age) || isFirst && age <= idleTimeout {
+		age, isFirst := time.Duration(m.GetProgress().GetAgeMs())*time.Millisecond, !r.sameToken.Swap(true)
+		if r.outage.isEndedBy(sentAt, age) || isFirst && age <= oldAge {
 			r.outage = outage{}
 		}
 		r.logMark(a, age, isFirst)
-		r.sameToken = true
 		r.confirmed.Store(covered)
 	}
 	r.setStatus(Status{Position: Position{Epoch: a.epoch, Revision: a.revision, KnownAt: known}, Connected: true})
-	if mark && r.start.synced.open() && r.cache == nil {
-		r.start.ready.open()
-	}
 	return true, nil
 }

@@ -130,6 +130,7 @@ var (
 // get evaluates a flag, converts its value to T with read, counts the call and calls the hooks. read reports false for a value of another
 // type. On any error, the result holds the caller's default.
 func get[T any](c *Client, key string, defaultValue T, evalContext *evaluator.Context, read func(evaluator.Value) (T, bool)) Details[T] {
+	c = c.orEmpty()
 	if evalContext == nil {
 		evalContext = &c.emptyContext
 	}
@@ -234,7 +235,7 @@ func errorDetail(code evaluator.ErrorCode) string {
 // withAge sets the Age and Stale fields of d.
 func withAge[T any](c *Client, d Details[T]) Details[T] {
 	status := c.Status()
-	d.Age, d.Stale = status.Age(), c.stale(status)
+	d.Age, d.Stale = status.Age(), c == nil || c.stale(status)
 	return d
 }
 

@@ -11,6 +11,7 @@ import (
 // CountGRPCCall runs a unary gRPC call as one request, for an interceptor of grpc-go. call returns the gRPC status code, which counts as
 // its HTTP equivalent. method names the call in the log. A server that runs on net/http, such as Connect, needs only Middleware.
 func (c *Client) CountGRPCCall(ctx context.Context, method string, call func(ctx context.Context) (code uint32)) {
+	c = c.orEmpty()
 	c.reports.AnnounceRequestCounting()
 	running, status := &requestContext{Context: ctx}, http.StatusInternalServerError // if call panics
 	running.request.Begin(c.reports.Requests(), "", method)

@@ -18,6 +18,7 @@ import (
 // if the handler panics, or after FailRequest. It is abandoned if its context ends or its write deadline passes before the response is
 // sent. Its time runs until the response headers. While no rollout needs the counts, next gets the original request and writer.
 func (c *Client) Middleware(next http.Handler) http.Handler {
+	c = c.orEmpty()
 	c.reports.AnnounceRequestCounting()
 	counts := c.reports.Requests()
 	if counts == nil {

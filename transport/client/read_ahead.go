@@ -11,12 +11,6 @@ import (
 // maxFramesAhead is how many frames are read ahead of a large change, in search of kills.
 const maxFramesAhead = 512
 
-// frameStream is the receiving side of a Follow call.
-type frameStream interface {
-	Receive() bool
-	Msg() *hoistv1.FollowResponse
-}
-
 // readAhead reads a stream in its own goroutine, so that a kill can overtake the frames that are still being applied.
 type readAhead struct {
 	kills   *earlyKills
@@ -28,19 +22,14 @@ type readAhead struct {
 	taken  int64       // the part of resets that the consumer has seen; owned by the consumer
 }
 
-// frames yields each frame with the time of its arrival. If the loop ends early, it calls cancel, which must end the stream, and waits for
-// the reader.
-func (r *readAhead) frames(stream frameStream, cancel func()) iter.Seq2[*hoistv1.FollowResponse, time.Time] {
-	type arrival struct {
-		frame *hoistv1.FollowResponse
-		at    time.Time
-	}
+// frames yields each frame that next returns, with the time at which it was sent. If the loop ends early, it calls cancel, which must end
+// the stream, and waits for the reader.
+func (r *readAhead) frames(next func() (arrival, bool), cancel func()) iter.Seq2[*hoistv1.FollowResponse, time.Time] {
 	return func(yield func(*hoistv1.FollowResponse, time.Time) bool) {
 		arrivals := make(chan arrival, maxFramesAhead)
 		go func() {
 			defer close(arrivals)
-			for stream.Receive() {
-				a := arrival{stream.Msg(), time.Now()}
+			for a, ok := next(); ok; a, ok = next() {
 				r.observe(a.frame)
 				arrivals <- a
 				if a.frame.GetGoAway() != nil {
@@ -52,7 +41,7 @@ func (r *readAhead) frames(stream frameStream, cancel func()) iter.Seq2[*hoistv1
 			if a.frame.GetReset_() != nil {
 				r.taken++
 			}
-			if !yield(a.frame, a.at) {
+			if !yield(a.frame, a.sentAt) {
 				if a.frame.GetGoAway() == nil { // the connection of a poll is used again
 					cancel()
 				}

@@ -17,16 +17,12 @@ import (
 	"github.com/hoistflags/hoist/transport/internal/report"
 )
 
-const (
-	idleTimeout       = 15 * time.Second // a stream without frames for this long is considered dead
-	firstFrameTimeout = 5 * time.Second  // shorter limit until the first progress mark; see Replica.follow
-	unconfirmedWait   = 30 * time.Second // how long a stream may last without a confirmation of the flags
-	closeWait         = 5 * time.Second  // how long Close waits for the goroutines
-)
+// closeWait is how long Close waits for the goroutines.
+const closeWait = 5 * time.Second
 
 // ReplicaConfig configures a Replica. Addresses is required.
 type ReplicaConfig struct {
-	Addresses   []string           // base URLs of servers or edges; the next one is tried when one fails
+	Addresses   []string           // base URLs of servers or edges; the next one is tried when one fails or is late
 	HTTPClient  connect.HTTPClient // nil: the replica creates its own, and Close closes its connections
 	TLS         TLSFiles           // for https:// addresses; not used with a custom HTTPClient
 	Token       string             // sent as a bearer token; empty: none
@@ -61,12 +57,16 @@ type Replica struct {
 	ownedClient *http.Client             // closed by Close; nil if the caller supplied the HTTP client
 	unread      atomic.Pointer[[]string] // see Unreadable; nil if all flags are readable
 
+	needsSnapshot atomic.Bool  // the next stream must start with a snapshot
+	sameToken     atomic.Bool  // a server has confirmed the served flags for this token
+	lateAfter     atomic.Int64 // see LateAfter
+	lateAttempts  lateAttempts
+
 	// Owned by the stream goroutine.
-	needsSnapshot bool // the next stream must start with a snapshot
-	sameToken     bool // a server has confirmed the served flags for this token
-	polling       polling
-	outage        outage
-	warned        bool // a warning has reported a failure or old flags, and no server has confirmed the flags since
+	failures int // failed streams since a frame was served
+	polling  polling
+	outage   outage
+	warned   bool // a warning has reported a failure or old flags, and no server has confirmed the flags since
 
 	start          startup
 	fallbackLogged sync.Once
@@ -197,6 +197,9 @@ func (r *Replica) Events() *Reporter { return r.events }
 
 // Upstream returns the current or most recent upstream, or nil before the first connection attempt.
 func (r *Replica) Upstream() *Services { return r.upstream.Load() }
+
+// LateAfter returns the age of the flags at which the replica looks for a more current upstream, or 0 before the first progress mark.
+func (r *Replica) LateAfter() time.Duration { return time.Duration(r.lateAfter.Load()) }
 
 // Position returns the served position. Its revision can be ahead of the snapshot's, which is the revision of the environment's last
 // change.

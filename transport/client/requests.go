@@ -13,7 +13,7 @@ import (
 //
 //	on := flags.WithContext(r.Context()).Bool("new-checkout", false, user)
 func (c *Client) WithContext(ctx context.Context) *Client {
-	if request := requestOf(ctx); request != c.request {
+	if request := requestOf(ctx); c != nil && request != c.request {
 		return &Client{c.clientState, request}
 	}
 	return c
@@ -22,6 +22,7 @@ func (c *Client) WithContext(ctx context.Context) *Client {
 // CountRequest runs a job as one request, and returns the job's error. The job must pass its own ctx to WithContext. If it returns an
 // error or panics, it has failed, or is abandoned if ctx was canceled. For HTTP handlers use Middleware, which also sees their status.
 func (c *Client) CountRequest(ctx context.Context, job func(ctx context.Context) error) error {
+	c = c.orEmpty()
 	c.reports.AnnounceRequestCounting()
 	running, failed := &requestContext{Context: ctx}, true
 	running.request.BeginJob(c.reports.Requests(), requestOf(ctx))

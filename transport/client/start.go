@@ -43,14 +43,16 @@ func (l *latch) isOpen() bool {
 type startup struct {
 	restored   bool   // the cache file was loaded; set before the subscription starts
 	otherToken bool   // the file was written with another token, which may belong to another tenant
-	synced     *latch // a server's first progress mark was applied
+	synced     *latch // a server's flags are served; see Replica.markSynced
 	saved      *latch // the cache file was renewed after that
 	failed     *latch // every address has failed once
 	ready      *latch // the start is complete
+
+	refused map[int]bool // for each address that has failed, whether it refused the connection; owned by the stream goroutine
 }
 
 func newStartup() startup {
-	return startup{synced: newLatch(), saved: newLatch(), failed: newLatch(), ready: newLatch()}
+	return startup{synced: newLatch(), saved: newLatch(), failed: newLatch(), ready: newLatch(), refused: map[int]bool{}}
 }
 
 // awaitingFirstResponse reports whether the cache file is served while some address has yet to respond or fail.
@@ -83,7 +85,7 @@ func (r *Replica) completeStart(ctx context.Context, cacheWait time.Duration) {
 
 // fallBack completes the start with the currently served flags, and logs if they come from the cache file.
 func (r *Replica) fallBack(level slog.Level, reason string) {
-	if r.start.restored && !r.start.synced.isOpen() && !r.start.ready.isOpen() {
+	if r.start.restored && !r.sameToken.Load() && !r.start.ready.isOpen() {
 		r.fallbackLogged.Do(func() {
 			at := r.Position()
 			r.logger.Log(context.Background(), level, "serving from the cache file until a server responds", slog.String("reason", reason),

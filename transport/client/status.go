@@ -30,8 +30,9 @@ type Status struct {
 }
 
 var (
-	errNotYet = errors.New("no server has responded yet")
-	errClosed = errors.New("the client is closed")
+	errNotYet    = errors.New("no server has responded yet")
+	errClosed    = errors.New("the client is closed")
+	errNilClient = errors.New("the client is nil")
 )
 
 // statusVersion pairs a status with a channel that closes when the status is replaced. Both are swapped atomically, so a reader that loads

@@ -24,6 +24,7 @@ import (
 // metric uses one. Track does not block; events are batched and sent within a second. The getters record exposures automatically.
 func (c *Client) Track(event string, evalContext *evaluator.Context, value float64) {
 	switch {
+	case c == nil: // the event has no destination
 	case c.closed.Load():
 		c.warnings.eventDropped(event, errClosed.Error())
 	case evalContext == nil:
@@ -37,7 +38,7 @@ func (c *Client) Track(event string, evalContext *evaluator.Context, value float
 // process is frozen, such as at the end of a serverless invocation. After a transient error they stay pending. Flush also sends
 // the request counts, which are never retried.
 func (c *Client) Flush(ctx context.Context) error {
-	if c.replica == nil {
+	if c == nil || c.replica == nil {
 		return nil
 	}
 	if err := errors.Join(c.events.flush(ctx), c.replica.reports.Flush(ctx)); err != nil {

@@ -13,6 +13,9 @@ var errReconnect = errors.New("reconnecting")
 // Call it in a process that may have been frozen, such as at the start of a serverless invocation. It opens a new stream, because
 // frames on the old one may have waited in a buffer. When ctx ends first, getters continue with the last known flags.
 func (c *Client) WaitCurrent(ctx context.Context) error {
+	if c == nil {
+		return fmt.Errorf("flags are not current: %w", errNilClient)
+	}
 	if c.offline() {
 		return fmt.Errorf("flags are not current: %w", errOffline)
 	}

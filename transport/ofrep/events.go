@@ -70,6 +70,7 @@ func (hd *Handler) serveEvents(w http.ResponseWriter, r *http.Request) {
 	}
 	if s.evictor != nil {
 		s.evictor.CloseWithStream(w.Header(), r.ProtoMajor)
+		s.shouldEvict = s.evictor.ForStream()
 	} else {
 		s.mustEnd = reconnect.WhileCutOff(w.Header(), func() time.Duration { return hd.Environments.Source.Age(v.env.Scope) })
 	}
@@ -154,6 +155,7 @@ type eventStream struct {
 
 	mustEnd       func() bool        // only on an edge; see reconnect.WhileCutOff
 	evictor       *reconnect.Evictor // only on a server
+	shouldEvict   func() bool        // from evictor
 	evictionCheck time.Time          // when to query the evictor next
 
 	peerMayLag func() bool // may be nil
@@ -228,7 +230,7 @@ func (s *eventStream) isEvicted() bool {
 		return false
 	}
 	s.evictionCheck = s.evictor.NextCheck()
-	return s.evictor.ShouldEvict()
+	return s.shouldEvict()
 }
 
 // begin announces a change that the client has missed. announced is the ID of the client's last event, and any ID other than the current

@@ -31,6 +31,7 @@ type Cursor struct {
 	expired        bool      // life has ended, and the last catch-up has begun
 	closed         bool
 	poll           bool // see Request.Poll
+	beganInDrain   bool
 
 	// lifetime is cancelled when the stream reaches its maximum age or the hub is drained. With a separate timer and a shared channel,
 	// every wait would have to reset the timer and lock the channel.
@@ -88,7 +89,7 @@ func (c *Cursor) advance(ctx context.Context) (_ *Frame, err error) {
 		case c.leaving:
 			err = io.EOF
 		case c.evicted:
-			err = c.goAway("the data of this server is not current", evictWithin)
+			err = c.goAway("the data of this server is not current", moveWithin)
 		case c.needsCatchUp:
 			err = c.catchUp(ctx)
 		case c.lifetime.Err() != nil:
@@ -154,13 +155,15 @@ func (c *Cursor) expire(ctx context.Context) error {
 	case !c.expired && c.lags():
 		c.expired = true
 		return c.catchUp(ctx)
+	case c.beganInDrain:
+		return c.goAway("the server is shutting down", returnWithin)
 	case !errors.Is(c.lifetime.Err(), context.DeadlineExceeded):
-		return c.goAway("the server is shutting down", retryWithin)
+		return c.goAway("the server is shutting down", moveWithin)
 	case c.poll:
 		hub := c.feed.hub
-		return c.goAway("the poll is complete", hub.polls.reconnectWindow(hub.cfg.Age(c.feed.key.tenant, c.feed.key.environment)))
+		return c.goAway("the poll is complete", hub.polls.pollWindow(hub.cfg.Age(c.feed.key.tenant, c.feed.key.environment)))
 	}
-	return c.goAway("the stream has reached its maximum age", retryWithin)
+	return c.goAway("the stream has reached its maximum age", moveWithin)
 }
 
 // leaveHistory ends the stream, because the node now serves another history than the subscriber holds. Within one epoch that happens
@@ -169,7 +172,7 @@ func (c *Cursor) leaveHistory(now historyID) error {
 	if now.epoch != c.history.epoch {
 		return ErrRestored
 	}
-	return c.goAway("the edge has replaced its state", resetWithin)
+	return c.goAway("the edge has replaced its state", moveWithin)
 }
 
 // goAway queues a graceful end of stream. Subscribers reconnect after a random delay of up to within, and do not count it as a failure.
@@ -223,7 +226,7 @@ func (c *Cursor) queueFirstMark(revision uint64) error {
 		return nil
 	}
 	c.needsFirstMark = false
-	frame, err := c.feed.encodeProgress(c.history.epoch, max(revision, c.revision), c.hasOwners)
+	frame, err := c.feed.encodeProgress(c.history.epoch, max(revision, c.revision), c.hasOwners, true)
 	if err != nil {
 		return err
 	}

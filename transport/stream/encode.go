@@ -135,15 +135,23 @@ func removals(d evaluator.Difference) []*hoistv1.Removal {
 	return out
 }
 
-func (f *feed) encodeProgress(epoch string, revision uint64, owners bool) (*Frame, error) {
+func (f *feed) encodeProgress(epoch string, revision uint64, owners, isFirst bool) (*Frame, error) {
 	cfg, tenant, environment := &f.hub.cfg, f.key.tenant, f.key.environment
+	lateAfter := lateAfterPerHop
+	if cfg.UpstreamLateAfter != nil {
+		lateAfter += cfg.UpstreamLateAfter(tenant, environment)
+	}
 	m := &hoistv1.Progress{
 		Epoch:           epoch,
 		Revision:        revision,
 		AgeMs:           cfg.Age(tenant, environment).Milliseconds(),
+		LateAfterMs:     lateAfter.Milliseconds(),
 		AcceptsReports:  true,
 		Owners:          owners,
 		AcceptsContexts: cfg.AcceptsContexts != nil && cfg.AcceptsContexts(tenant, environment),
+	}
+	if isFirst && m.AgeMs >= m.LateAfterMs {
+		m.RetryWithinMs = f.hub.searches.nextWindow(maxSearchWithin).Milliseconds()
 	}
 	return encode(&hoistv1.FollowResponse{Frame: &hoistv1.FollowResponse_Progress{Progress: m}}, revision, true)
 }

@@ -159,7 +159,7 @@ func (f *feed) mark() {
 	if s != f.seen {
 		f.advance(s)
 	}
-	frame, err := f.encodeProgress(f.seen.Epoch(), to, f.sendsOwners(f.seen))
+	frame, err := f.encodeProgress(f.seen.Epoch(), to, f.sendsOwners(f.seen), false)
 	if err != nil {
 		return // unreachable for this message; subscribers would time out
 	}

@@ -19,14 +19,17 @@ var (
 )
 
 const (
-	markEvery    = 2 * time.Second        // interval of progress marks, the only frames that carry the data's age
+	markEvery    = time.Second            // interval of progress marks, the only frames that carry the data's age
 	behindWait   = 2 * time.Second        // how long to wait for this server to reach a subscriber's revision
 	lagWait      = 100 * time.Millisecond // the part of behindWait before the cluster is queried for its newest revision
-	resetWithin  = 500 * time.Millisecond // reconnect window after an edge's state was replaced
-	evictWithin  = 500 * time.Millisecond // reconnect window after an eviction, which is paced already
 	rebuildEvery = 10 * time.Second       // minimum age of the shared snapshot before it is rebuilt
 	buildersMax  = 8                      // maximum concurrent snapshot encodings
-	retryWithin  = 3 * time.Second        // reconnect window of a go-away
+	moveWithin   = 500 * time.Millisecond // reconnect window of a go-away
+	returnWithin = 3 * time.Second        // the same for a stream that began during a drain, whose subscriber may have no other server
+
+	// lateAfterPerHop is what each server and edge adds to Progress.late_after_ms. It tolerates a mark that is delayed by one interval,
+	// and gives an edge the time to move before its own subscribers do.
+	lateAfterPerHop = 2 * markEvery
 )
 
 // Observer receives stream metrics. Its methods must not block.
@@ -37,7 +40,7 @@ type Observer interface {
 	Sent(lag uint64)
 }
 
-// Config connects a Hub to its data source. All fields but Head, LoggedFor, Logged and AcceptsContexts are required.
+// Config connects a Hub to its data source. The fields after Observe are optional.
 type Config struct {
 	Live    func(tenant, environment string) (*evaluator.Live, bool)
 	Applied func(tenant, environment string) uint64 // the revision up to which Live is complete
@@ -53,6 +56,8 @@ type Config struct {
 	Logged func(revision uint64, at int64) bool
 	// AcceptsContexts reports whether subscribers may send sampled contexts.
 	AcceptsContexts func(tenant, environment string) bool
+	// UpstreamLateAfter returns the age at which an edge looks for another upstream, and 0 on a server.
+	UpstreamLateAfter func(tenant, environment string) time.Duration
 }
 
 // Position is the epoch and revision that a subscriber has applied. The zero value means that it has no state.
@@ -94,7 +99,8 @@ type feedKey struct {
 // Hub holds the feeds of all subscribed environments. It is safe for concurrent use.
 type Hub struct {
 	cfg      Config
-	polls    pollPacer
+	polls    returnPacer
+	searches returnPacer     // of the subscribers that look for a more current server
 	building chan struct{}   // semaphore for snapshot encoding, which bounds memory use after a restart
 	open     context.Context // ends with Drain
 	drain    context.CancelFunc
@@ -145,7 +151,7 @@ func (h *Hub) Follow(ctx context.Context, r Request) (*Cursor, error) {
 	if start.from.Epoch != "" {
 		c.history = historyOf(verified)
 	}
-	c.poll = r.Poll
+	c.poll, c.beganInDrain = r.Poll, h.open.Err() != nil
 	if r.Poll {
 		r.Age = pollDuration
 	}

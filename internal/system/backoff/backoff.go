@@ -1,4 +1,4 @@
-// Package backoff computes how long a subscriber waits before it reconnects. See "Reconnecting" in sdk/spec/stream.md.
+// Package backoff computes how long a subscriber waits before it reconnects. See "Searching" in sdk/spec/stream.md.
 package backoff
 
 import (

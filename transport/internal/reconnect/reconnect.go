@@ -43,20 +43,25 @@ const closesPerSecond = 200
 
 // Pacer limits how many working connections a server closes. It is safe for concurrent use. The zero value is ready to use.
 type Pacer struct {
-	mu     sync.Mutex
-	since  time.Time
-	closed int
+	mu       sync.Mutex
+	nextFree time.Time // when the closes so far are paid for; up to a second ahead, which allows a burst
 }
 
 // Allow reports whether another connection may be closed now.
-func (p *Pacer) Allow() bool {
+func (p *Pacer) Allow() bool { return p.allow(closesPerSecond) }
+
+func (p *Pacer) allow(perSecond int) bool {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	if time.Since(p.since) >= time.Second {
-		p.since, p.closed = time.Now(), 0
+	now := time.Now()
+	if p.nextFree.Before(now) {
+		p.nextFree = now
 	}
-	p.closed++
-	return p.closed <= closesPerSecond
+	if p.nextFree.Sub(now) >= time.Second {
+		return false
+	}
+	p.nextFree = p.nextFree.Add(time.Second / time.Duration(perSecond))
+	return true
 }
 
 type exchangeKey struct{}

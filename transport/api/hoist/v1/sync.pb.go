@@ -2107,7 +2107,12 @@ type Progress struct {
 	// The server keeps recent contexts for the impact preview, and accepts ApplicationUsage.sampled_contexts.
 	AcceptsContexts bool `protobuf:"varint,5,opt,name=accepts_contexts,json=acceptsContexts,proto3" json:"accepts_contexts,omitempty"`
 	// As in Difference.
-	Owners        bool `protobuf:"varint,6,opt,name=owners,proto3" json:"owners,omitempty"`
+	Owners bool `protobuf:"varint,6,opt,name=owners,proto3" json:"owners,omitempty"`
+	// The age of its flags, in milliseconds, at which the subscriber should look for a more current server. 0 means 10 s.
+	LateAfterMs int64 `protobuf:"varint,7,opt,name=late_after_ms,json=lateAfterMs,proto3" json:"late_after_ms,omitempty"`
+	// Set only in a stream's first mark, if that is late already. The subscriber waits for a random time of up to this many milliseconds
+	// before it looks for a more current server again.
+	RetryWithinMs int64 `protobuf:"varint,8,opt,name=retry_within_ms,json=retryWithinMs,proto3" json:"retry_within_ms,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -2182,6 +2187,20 @@ func (x *Progress) GetOwners() bool {
 		return x.Owners
 	}
 	return false
+}
+
+func (x *Progress) GetLateAfterMs() int64 {
+	if x != nil {
+		return x.LateAfterMs
+	}
+	return 0
+}
+
+func (x *Progress) GetRetryWithinMs() int64 {
+	if x != nil {
+		return x.RetryWithinMs
+	}
+	return 0
 }
 
 // ConfirmRequest asks a subscriber to report its status at once. If it does not serve `revision` yet, it also reports each later
@@ -2527,14 +2546,16 @@ const file_hoist_v1_sync_proto_rawDesc = "" +
 	"\brevision\x18\x02 \x01(\x04R\brevision\x12\x16\n" +
 	"\x06remove\x18\x03 \x03(\tR\x06remove\x12\x16\n" +
 	"\x06append\x18\x04 \x03(\tR\x06append\x12\x1a\n" +
-	"\bincluded\x18\x05 \x01(\rR\bincluded\"\xbf\x01\n" +
+	"\bincluded\x18\x05 \x01(\rR\bincluded\"\x8b\x02\n" +
 	"\bProgress\x12\x14\n" +
 	"\x05epoch\x18\x01 \x01(\tR\x05epoch\x12\x1a\n" +
 	"\brevision\x18\x02 \x01(\x04R\brevision\x12\x15\n" +
 	"\x06age_ms\x18\x03 \x01(\x03R\x05ageMs\x12'\n" +
 	"\x0faccepts_reports\x18\x04 \x01(\bR\x0eacceptsReports\x12)\n" +
 	"\x10accepts_contexts\x18\x05 \x01(\bR\x0facceptsContexts\x12\x16\n" +
-	"\x06owners\x18\x06 \x01(\bR\x06owners\",\n" +
+	"\x06owners\x18\x06 \x01(\bR\x06owners\x12\"\n" +
+	"\rlate_after_ms\x18\a \x01(\x03R\vlateAfterMs\x12&\n" +
+	"\x0fretry_within_ms\x18\b \x01(\x03R\rretryWithinMs\",\n" +
 	"\x0eConfirmRequest\x12\x1a\n" +
 	"\brevision\x18\x01 \x01(\x04R\brevision\",\n" +
 	"\x05Reset\x12#\n" +

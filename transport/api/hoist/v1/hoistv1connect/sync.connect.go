@@ -42,7 +42,7 @@ const (
 // SyncServiceClient is a client for the hoist.v1.SyncService service.
 type SyncServiceClient interface {
 	// Follow sends a snapshot, unless the stream can resume from the request's position. It then
-	// sends exact differences, and a progress mark every 2 s. The subscriber applies a difference if
+	// sends exact differences, and a progress mark every second. The subscriber applies a difference if
 	// from <= own revision < to. After a gap it reopens the stream with an empty epoch.
 	Follow(context.Context, *v1.FollowRequest) (*connect.ServerStreamForClient[v1.FollowResponse], error)
 	// ReportUse records a subscriber's position and which flags it has evaluated. It is idempotent.
@@ -101,7 +101,7 @@ func (c *syncServiceClient) ReportUse(ctx context.Context, req *v1.ReportUseRequ
 // SyncServiceHandler is an implementation of the hoist.v1.SyncService service.
 type SyncServiceHandler interface {
 	// Follow sends a snapshot, unless the stream can resume from the request's position. It then
-	// sends exact differences, and a progress mark every 2 s. The subscriber applies a difference if
+	// sends exact differences, and a progress mark every second. The subscriber applies a difference if
 	// from <= own revision < to. After a gap it reopens the stream with an empty epoch.
 	Follow(context.Context, *v1.FollowRequest, *connect.ServerStream[v1.FollowResponse]) error
 	// ReportUse records a subscriber's position and which flags it has evaluated. It is idempotent.

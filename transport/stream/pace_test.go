@@ -8,12 +8,12 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-func TestPollPacer_SlowsOnlyManyPollsOfStaleData(t *testing.T) {
+func TestReturnPacer_SlowsOnlyManyPollsOfStaleData(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		var pacer pollPacer
+		var pacer returnPacer
 		windowAfter := func(polls int, age time.Duration) (window time.Duration) {
 			for range polls {
-				window = pacer.reconnectWindow(age)
+				window = pacer.pollWindow(age)
 			}
 			return window
 		}

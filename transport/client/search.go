@@ -1,0 +1,207 @@
+package client
+
+import (
+	"context"
+	"log/slog"
+	"slices"
+	"time"
+
+	hoistv1 "github.com/hoistflags/hoist/transport/api/hoist/v1"
+)
+
+const (
+	hedgeDelay     = 200 * time.Millisecond // how long an attempt delays the next one
+	pollHedgeDelay = 2 * time.Second        // the same for a poll, whose response may arrive only at its end
+	lateGrace      = 100 * time.Millisecond // lets a process that was paused read the frames that have arrived meanwhile
+)
+
+// supervise searches for a successor whenever s is late. It returns the successor, or nil when s ends.
+func (r *Replica) supervise(ctx context.Context, s *subscription) *subscription {
+	timer := time.NewTimer(0)
+	defer timer.Stop()
+	for {
+		timer.Reset(s.lateness.remaining())
+		select {
+		case <-s.ctx.Done():
+			return nil
+		case <-s.lateness.marked:
+			continue
+		case <-timer.C:
+		}
+		select {
+		case <-s.ctx.Done():
+			return nil
+		case <-time.After(lateGrace):
+		}
+		if successor := r.search(ctx, (s.node+1)%len(r.nodes), s); successor != nil {
+			return successor
+		}
+	}
+}
+
+// search is the state of one call of Replica.search.
+type search struct {
+	replica *Replica
+	late    *subscription // the stream to replace, or nil
+	node    int           // the next address
+	opened  int
+	pending []*subscription
+	results chan attemptResult
+	loading map[*subscription]bool // the attempts that are receiving the frames before their first mark
+	tried   map[int]bool           // the addresses at which an attempt has lost
+}
+
+// attemptResult is the progress of an attempt.
+type attemptResult struct {
+	attempt *subscription
+	done    bool              // its goroutine has ended
+	mark    *hoistv1.Progress // the first mark, if the attempt has read it
+}
+
+// search opens streams to one address after another, starting with node, and returns the first that can be served.
+//
+// If late is nil, that is the first to deliver a frame, and search must run in the stream goroutine. Otherwise it is the first whose mark
+// is better than those of late, and search returns nil if late recovers or ends. It also returns nil when ctx ends.
+func (r *Replica) search(ctx context.Context, node int, late *subscription) *subscription {
+	s := &search{
+		replica: r, late: late, node: node, results: make(chan attemptResult), loading: map[*subscription]bool{}, tried: map[int]bool{},
+	}
+	defer s.closePending()
+	ended, marked, reconnect := ctx.Done(), (<-chan struct{})(nil), r.reconnect
+	if late != nil {
+		ended, marked, reconnect = late.ctx.Done(), late.lateness.marked, nil
+	}
+	// At most one timer is set. If none is, the next attempt waits for a pending one to end.
+	var hedge <-chan time.Time
+	var newest *subscription
+	for due := s.schedule(); late == nil || late.lateness.remaining() <= 0; {
+		select {
+		case <-ended:
+			return nil
+		case <-marked:
+		case <-reconnect:
+			if due != nil {
+				due = time.After(0)
+			}
+		case <-hedge:
+			if late == nil || late.lateness.isSilent() {
+				hedge, due = nil, s.schedule()
+			} else { // its server responds, so a slow attempt points to an overload, which more attempts would worsen
+				hedge = time.After(hedgeDelay)
+			}
+		case <-due:
+			due = nil
+			if newest = s.open(ctx); newest != nil && newest.request.GetPoll() {
+				hedge = time.After(pollHedgeDelay)
+			} else if newest != nil {
+				hedge = time.After(hedgeDelay)
+			}
+		case result := <-s.results:
+			if s.accept(ctx, result) {
+				return result.attempt
+			}
+			if result.done && due == nil && (hedge == nil || result.attempt == newest) {
+				hedge, due = nil, s.schedule()
+			}
+		}
+	}
+	return nil
+}
+
+// schedule returns a channel that fires when the next attempt is due.
+func (s *search) schedule() <-chan time.Time {
+	r := s.replica
+	if s.late == nil {
+		if s.opened < len(r.nodes) {
+			return time.After(0)
+		}
+		return time.After(r.failurePause())
+	}
+	return time.After(r.lateAttempts.pause(len(r.nodes), !r.start.synced.isOpen()))
+}
+
+// open starts an attempt, unless the search must wait for a pending one.
+func (s *search) open(ctx context.Context) *subscription {
+	r := s.replica
+	poll, timeout := false, firstFrameTimeout
+	if s.late == nil {
+		if len(s.pending) == len(r.nodes) {
+			return nil
+		}
+		for slices.ContainsFunc(s.pending, func(other *subscription) bool { return other.node == s.node }) {
+			s.node = (s.node + 1) % len(r.nodes)
+		}
+		if poll = r.polling.active; poll && r.failures > 0 {
+			timeout = idleTimeout
+		}
+		r.upstream.Store(r.nodes[s.node])
+	} else {
+		if len(s.loading) > 0 || s.late.lateness.remaining() > 0 {
+			return nil
+		}
+		r.lateAttempts.recordAttempt()
+		r.closeIdleConnections() // a load balancer can choose another server only for a new connection
+	}
+	attempt := r.newSubscription(ctx, s.node, poll, timeout)
+	s.node, s.opened, s.pending = (s.node+1)%len(r.nodes), s.opened+1, append(s.pending, attempt)
+	go s.read(attempt)
+	return attempt
+}
+
+// read reads as many frames of an attempt as the search needs to decide.
+func (s *search) read(attempt *subscription) {
+	for {
+		a, ok := attempt.receive()
+		if ok {
+			attempt.unread = append(attempt.unread, a)
+		}
+		if mark := a.frame.GetProgress(); !ok || s.late == nil || mark != nil {
+			s.results <- attemptResult{attempt: attempt, done: true, mark: mark}
+			return
+		}
+		if len(attempt.unread) == 1 {
+			s.results <- attemptResult{attempt: attempt}
+		}
+	}
+}
+
+// accept reports whether a result ends the search. It closes an attempt that has lost.
+func (s *search) accept(ctx context.Context, result attemptResult) bool {
+	r, attempt := s.replica, result.attempt
+	if !result.done {
+		s.loading[attempt] = true
+		return false
+	}
+	delete(s.loading, attempt)
+	s.pending = slices.DeleteFunc(s.pending, func(other *subscription) bool { return other == attempt })
+	if attempt.err == nil && (s.late == nil || s.late.lateness.yieldsTo(result.mark)) {
+		return true
+	}
+	attempt.close()
+	if s.late != nil {
+		r.logger.Debug("the stream is late, and another one cannot replace it",
+			slog.String("upstream", r.nodes[attempt.node].address), slog.Any("error", attempt.err))
+		if result.mark != nil {
+			r.lateAttempts.recordMark(result.mark)
+		}
+		if s.tried[attempt.node] = true; len(s.tried) == len(r.nodes) {
+			r.markSynced()
+		}
+	} else if ctx.Err() == nil {
+		r.recordFailure(ctx, attempt, attempt.err)
+	}
+	return false
+}
+
+// closePending ends the attempts that have not finished, and waits for their goroutines.
+func (s *search) closePending() {
+	for _, attempt := range s.pending {
+		attempt.cancel(nil)
+	}
+	for left := len(s.pending); left > 0; {
+		if result := <-s.results; result.done {
+			result.attempt.close()
+			left--
+		}
+	}
+}

@@ -7,6 +7,7 @@ import { failure, messageOf, success, type Result } from "./evaluator/result.js"
 import { runToEnd } from "./evaluator/steps.js";
 import type { ClientEvent, EventKind } from "./events.js";
 import { countHttpServers } from "./http-servers.js";
+import { Lifetime } from "./lifetime.js";
 import { createMiddleware, type Middleware } from "./middleware.js";
 import { BuildUpstream, inNextBuild, inNextServer } from "./next-host.js";
 import { Offline } from "./offline.js";
@@ -48,7 +49,8 @@ export class Client {
   #closed = false;
   /** Set from the first `close` until the warning about it. */
   #warnWhenStale = false;
-  readonly #closeAtExit = () => void this.close();
+  /** Undefined for a client without a connection. */
+  readonly #lifetime: Lifetime | undefined;
 
   /**
    * Starts a client and waits until it has flags. On timeout, closes the client and rejects with the cause. A Next.js server never loads
@@ -74,7 +76,7 @@ export class Client {
     this.#whenStale = WHEN_STALE[options.whenStale ?? "stale"];
     this.#hooks = options.hooks?.length ? [...options.hooks] : undefined;
     this.#startTimeoutMs = options.startTimeoutMs ?? 10_000;
-    if (options.autoClose) process.once("beforeExit", this.#closeAtExit);
+    if (source.connects) this.#lifetime = new Lifetime(() => void this.close(), options.autoClose);
   }
 
   /**
@@ -216,9 +218,17 @@ export class Client {
     this.#source.requests?.current.getStore()?.fail();
   }
 
-  /** Adds a listener for one kind of event, and returns a function that removes it. Events that still apply are replayed first. */
+  /**
+   * Adds a listener for one kind of event, and returns a function that removes it. Events that still apply are replayed first. A listener
+   * keeps the process alive until it is removed or the client is closed; see `autoClose`.
+   */
   on(kind: EventKind, listener: (event: ClientEvent) => unknown): () => void {
-    return this.#source.events.on(kind, listener);
+    const remove = this.#source.events.on(kind, listener);
+    const release = this.#lifetime?.holdFor(listener);
+    return () => {
+      remove();
+      release?.();
+    };
   }
 
   /** Returns the served revision, its age, and the connection state. */
@@ -244,7 +254,7 @@ export class Client {
 
   /** Unsubscribes, sends pending events and usage, and saves the cache file, so that the process can exit. Evaluations keep working. */
   close(): Promise<void> {
-    process.off("beforeExit", this.#closeAtExit);
+    this.#lifetime?.end();
     if (!this.#closed && !(this.#source instanceof Offline)) {
       this.#closed = this.#warnWhenStale = true;
       this.#hooks = [...(this.#hooks ?? []), () => this.#checkClosed()]; // as a hook, the check costs an open client nothing

@@ -1,43 +1,38 @@
-import { SyncService, type FollowResponse } from "./api/hoist/v1/sync_pb.js";
+import type { FollowResponse, Progress } from "./api/hoist/v1/sync_pb.js";
+import { backoff, LONGEST_PAUSE_MS } from "./backoff.js";
 import { SCHEMA_VERSION } from "./evaluator/definition.js";
 import { messageOf } from "./evaluator/result.js";
 import type { Steps } from "./evaluator/steps.js";
 import type { Events } from "./events.js";
+import { LateAttempts, leadMs } from "./lateness.js";
 import type { Replica } from "./replica.js";
+import { Search, type Plan } from "./search.js";
 import { connectionRefused, ServerError, type Server } from "./server.js";
 import { Backlog } from "./slices.js";
 import type { StatusReporter } from "./status.js";
-import { deferred, pause, settlesWithin, startWatchdog } from "./timing.js";
+import { FIRST_FRAME_MS, Silence, SILENCE_MS, Subscription } from "./subscription.js";
+import { Supervisor } from "./supervisor.js";
+import { deferred, pause, settlesWithin } from "./timing.js";
 
-/** A connection without a frame for this long is dead. A half-open connection could otherwise last for hours. */
-const SILENCE_MS = 15_000;
-/** The timeout until the first progress mark, so that a dead host or a buffering proxy cannot exhaust the startup. */
-const FIRST_FRAME_MS = 5000;
 /** Servers end a poll after a second. If its first progress mark arrives this long before the end, nothing buffers the response. */
 const UNBUFFERED_LEAD_MS = 500;
-const FIRST_PAUSE_MS = 500;
-const LONGEST_PAUSE_MS = 30_000;
-/** Most outages are short, and a client misses kills while it waits. The lower limit applies for the first EARLY_OUTAGE_MS. */
-const LONGEST_EARLY_PAUSE_MS = 5000;
-const EARLY_OUTAGE_MS = 60_000;
-/** The longest random delay before leaving an unconfirmed stream, so that the clients of a server do not reconnect together. */
-const UNCONFIRMED_JITTER_MS = 7000;
 /** How many frames are read ahead of a large change, in search of kills. */
 const MAX_BACKLOG = 512;
-/** Ends a stream because `waitCurrent` or a thawed process needs a new one. */
+/** Ends a stream because `waitCurrent` needs a new one. */
 const SUPERSEDED = new Error("the stream was superseded");
 
-/** Returns an exponential backoff with full jitter, so that clients that lost the same server do not reconnect together. */
-export function backoff(failures: number, outageMs: number): number {
-  const limit = outageMs < EARLY_OUTAGE_MS ? LONGEST_EARLY_PAUSE_MS : LONGEST_PAUSE_MS;
-  return Math.random() * Math.min(limit, FIRST_PAUSE_MS * 2 ** failures);
-}
-
-/** Keeps one stream open, fails over between servers, and passes frames to the replica. */
+/** Serves one stream after another, and passes their frames to the replica. */
 export class Follower {
-  #turn: number;
+  /** The current or most recent server. */
+  server: Server;
+  /** The number of failed streams since a frame was served. */
   #failures = 0;
-  #econnrefusedCount = 0;
+  /** The delay that the last failure has asked for with Retry-After. */
+  #throttledMs = 0;
+  /** For each address that has failed during the start, whether it refused the connection. */
+  readonly #refused = new Map<Server, boolean>();
+  readonly #lateAttempts = new LateAttempts();
+  #starting = true;
   /** Whether the next request is a poll: a stream that the server ends after a second, which makes a buffering proxy deliver it. */
   #polling = false;
   /** Consecutive polls that arrived all at once. */
@@ -45,14 +40,16 @@ export class Follower {
   /** Whether a timeout was attributed to a frozen process since the last progress mark. The next one counts, so failover still works. */
   #thawed = false;
   readonly #first = { synced: deferred(), failed: deferred(), connectionRefused: deferred() };
-  /** Resolves at the first progress mark. */
+  /** Resolves when the replica has the flags of the most current server that the client can find. */
   readonly synced = this.#first.synced.promise;
   /** Resolves if every address fails before that. */
   readonly failed = this.#first.failed.promise;
   /** Resolves if every address refuses the connection before that. */
   readonly connectionRefused = this.#first.connectionRefused.promise;
-  /** Calls of `waitCurrent` that are pending, each with whether it preceded the open stream. */
-  readonly #waiting = new Map<() => void, boolean>();
+  /** The number of `waitCurrent` calls so far. */
+  #requests = 0;
+  /** The pending calls of `waitCurrent`, each with its number. */
+  readonly #waiting = new Map<() => void, number>();
   /**
    * Interrupts the backoff, or a stream that has delivered a progress mark. Other streams continue, so frequent calls cannot starve them.
    */
@@ -65,126 +62,189 @@ export class Follower {
     /** Undefined if reporting is turned off. */
     private readonly status: StatusReporter | undefined,
   ) {
-    this.#turn = Math.floor(Math.random() * servers.length); // spreads clients over the cluster
-  }
-
-  /** The current or most recent server. */
-  get server(): Server {
-    return this.servers[this.#turn % this.servers.length]!;
+    this.server = servers[Math.floor(Math.random() * servers.length)]!; // spreads clients over the cluster
   }
 
   /** All servers, starting with the current or most recent one. */
   get failoverOrder(): Server[] {
-    return this.servers.map((_, i) => this.servers[(this.#turn + i) % this.servers.length]!);
+    return this.servers.map((_, i) => this.#serverAfter(this.server, i));
   }
 
   /** Keeps a stream open until the signal aborts. It never rejects. */
   async run(closed: AbortSignal): Promise<void> {
+    let first = this.server;
+    let successor: Subscription | undefined;
     while (!closed.aborted) {
-      const polled = this.#polling;
-      const wait = await this.#follow(closed).catch((error: unknown) =>
-        closed.aborted || error === SUPERSEDED ? undefined : this.#lost(error),
-      );
-      if (wait === undefined) continue;
-      const pausing = new AbortController();
-      const end = (this.#interrupt = () => pausing.abort());
-      closed.addEventListener("abort", end);
-      if (!closed.aborted) await pause(wait, pausing.signal);
-      closed.removeEventListener("abort", end);
-      const stay = polled && this.#failures === 0 && this.replica.ageMs <= SILENCE_MS; // a poll ends without a reason to leave its server
-      if (!closed.aborted && !stay) this.#turn++;
+      const stream = successor ?? (await this.#connect(first, closed));
+      if (!stream) break;
+      const supervisor = new Supervisor(stream, () => this.#planToReplace(stream));
+      const end = await this.#serve(stream, supervisor, closed).catch((error: unknown) => ({ error }));
+      successor = supervisor.successor;
+      if (successor || closed.aborted) continue;
+      this.#markSynced();
+      first = stream.server;
+      if ("error" in end && (end.error === SUPERSEDED || !this.#recordFailure(stream, end.error))) continue;
+      const stay = "pauseMs" in end && stream.poll && !stream.lateness.oldMark; // a poll ends without a reason to leave its server
+      if (!stay) first = this.#serverAfter(first);
+      await this.#pause("pauseMs" in end ? end.pauseMs : this.#failurePauseMs(), closed);
     }
+    successor?.close();
     for (const resolve of this.#waiting.keys()) resolve();
   }
 
   /** Whether every address has refused the connection. */
   get allRefused(): boolean {
-    return this.#econnrefusedCount >= this.servers.length;
+    return this.servers.every((server) => this.#refused.get(server));
   }
 
   /** Opens a new stream, and returns whether it showed the replica to be current before the timeout and the signal. */
   async waitCurrent(timeoutMs: number, closed: AbortSignal): Promise<boolean> {
     if (closed.aborted) return false;
     const { promise, resolve } = deferred();
-    this.#waiting.set(resolve, false);
+    this.#waiting.set(resolve, ++this.#requests);
     this.#interrupt?.();
     await settlesWithin(timeoutMs, promise);
     return !this.#waiting.delete(resolve);
   }
 
-  /** Handles a progress mark that was served. */
-  #confirm(supersede: () => void): void {
-    this.#first.synced.resolve();
-    this.#thawed = false;
-    this.#interrupt = supersede;
-    for (const [resolve, covered] of this.#waiting) {
-      if (!covered) supersede();
-      else if (!this.replica.stale && this.#waiting.delete(resolve)) resolve();
-    }
+  #serverAfter(server: Server, steps = 1): Server {
+    return this.servers[(this.servers.indexOf(server) + steps) % this.servers.length]!;
   }
 
-  /** Reads one stream until the client should switch servers, and returns the delay before reconnecting. */
-  async #follow(closed: AbortSignal): Promise<number> {
-    const stream = new AbortController();
-    const stop = () => stream.abort();
-    const poll = this.#polling;
-    let firstMarkAt: number | undefined;
-    const giveUpAfter = (ms: number) =>
-      startWatchdog(ms, (frozen) => {
-        if (frozen && !this.#thawed) {
-          this.#thawed = true;
-          return stream.abort(SUPERSEDED);
-        }
-        this.#polling ||= firstMarkAt === undefined;
-        const causes = firstMarkAt ? "" : "; the server is unreachable, or a proxy may be buffering the stream";
-        stream.abort(new Error(`no data received for ${ms / 1000} s${causes}`));
-      });
-    let cancelAlarm = giveUpAfter(!poll || this.#failures < this.servers.length - 1 ? FIRST_FRAME_MS : SILENCE_MS);
-    closed.addEventListener("abort", stop);
-    const began = performance.now();
-    const jitter = Math.random() * UNCONFIRMED_JITTER_MS;
-    this.#interrupt = undefined;
-    for (const resolve of this.#waiting.keys()) this.#waiting.set(resolve, true);
+  async #pause(ms: number, closed: AbortSignal): Promise<void> {
+    const pausing = new AbortController();
+    const end = (this.#interrupt = () => pausing.abort());
+    closed.addEventListener("abort", end);
+    await pause(ms, pausing.signal);
+    closed.removeEventListener("abort", end);
+  }
+
+  #subscribe(server: Server, poll: boolean): Subscription {
     const reporting = this.status && { reportsUse: true, client: this.status.client };
-    const request = { ...this.replica.begin(), ...reporting, form: SCHEMA_VERSION, memberEdits: true, poll };
+    const request = { ...this.replica.resumePosition(), ...reporting, form: SCHEMA_VERSION, memberEdits: true, poll };
+    const afterFailure = this.#failures > 0;
+    if (!poll || afterFailure) server.closeIdleConnections(); // a load balancer can choose another server only for a new connection
+    return new Subscription(server, request, this.#requests, poll && afterFailure ? SILENCE_MS : FIRST_FRAME_MS);
+  }
+
+  /** Returns the first stream that delivers a frame, or undefined if the signal aborts. */
+  #connect(first: Server, closed: AbortSignal): Promise<Subscription | undefined> {
+    let next = first;
+    const plan: Plan = {
+      pauseMs: (opened) => (opened < this.servers.length ? 0 : this.#failurePauseMs()),
+      mayHedge: () => true,
+      open: (pending) => {
+        if (pending.length === this.servers.length) return undefined;
+        while (pending.some(({ server }) => server === next)) next = this.#serverAfter(next);
+        this.server = next;
+        next = this.#serverAfter(next);
+        return this.#subscribe(this.server, this.#polling);
+      },
+      wins: (attempt) => attempt.readAhead().then(() => true),
+      lost: (attempt, error) => void this.#recordFailure(attempt, error),
+    };
+    return new Promise((resolve) => {
+      const cancel = () => search.cancel();
+      const search = new Search(plan, (winner) => {
+        closed.removeEventListener("abort", cancel);
+        this.#interrupt = undefined;
+        resolve(winner);
+      });
+      closed.addEventListener("abort", cancel);
+      this.#interrupt = () => search.hurry();
+    });
+  }
+
+  /** Returns the plan of a search for a stream whose first mark is better than those of a late stream. */
+  #planToReplace(late: Subscription): Plan {
+    let last = late.server;
+    const tried = new Set<Server>();
+    return {
+      pauseMs: () => this.#lateAttempts.pauseMs(this.servers.length, this.#starting),
+      // While its server responds, a slow attempt points to an overload, which more attempts would worsen.
+      mayHedge: () => late.lateness.silent,
+      open: (pending) => {
+        if (pending.some((attempt) => attempt.hasUnread)) return undefined; // it is receiving a snapshot or a large change
+        this.#lateAttempts.recordAttempt();
+        return this.#subscribe((last = this.#serverAfter(last)), false);
+      },
+      wins: async (attempt) => {
+        for (;;) {
+          const frame = await attempt.readAhead();
+          if (frame.case !== "progress") continue;
+          if (late.lateness.yieldsTo(frame.value)) return true;
+          this.#lateAttempts.recordMark(frame.value);
+          return false;
+        }
+      },
+      lost: ({ server }) => {
+        if (tried.add(server).size === this.servers.length) this.#markSynced();
+      },
+    };
+  }
+
+  /** Applies the frames of a stream until a go-away, and returns the delay before reconnecting. It closes the stream. */
+  async #serve(stream: Subscription, supervisor: Supervisor, closed: AbortSignal): Promise<{ pauseMs: number }> {
+    const stop = () => stream.abort();
+    closed.addEventListener("abort", stop);
+    if (closed.aborted) stop();
+    this.server = stream.server;
+    this.#interrupt = undefined;
+    this.replica.begin();
     this.status?.begin();
-    if (!poll || this.#failures > 0) this.server.closeIdleConnections();
     const backlog = new Backlog((error) => stream.abort(error));
     try {
-      for await (const { frame } of this.server.stream(SyncService.method.follow, request, stream.signal)) {
-        if (frame.case === "progress") firstMarkAt ??= performance.now();
-        if (frame.case === "goAway" && poll) this.#finishPoll(firstMarkAt);
-        if (frame.case === "goAway") return Math.random() * Math.min(LONGEST_PAUSE_MS, Math.max(1, Number(frame.value.retryWithinMs)));
-        cancelAlarm();
+      for (;;) {
+        const { frame, sentAt } = await stream.next();
+        if (frame.case === "goAway") {
+          if (stream.poll) this.#finishPoll(stream.firstMarkAt);
+          return { pauseMs: Math.random() * Math.min(LONGEST_PAUSE_MS, Math.max(1, Number(frame.value.retryWithinMs))) };
+        }
         this.status?.negotiate(frame);
-        const steps = this.replica.take(frame, poll ? began : performance.now()); // a poll may have waited in a buffer
-        backlog.add(this.#handle(frame, steps, stream));
+        backlog.add(this.#handle(frame, this.replica.take(frame, sentAt), stream, supervisor));
         // A diff takes effect with its last part. Reading up to that part first reaches a kill behind it sooner.
         if (frame.case !== "difference" || !frame.value.more || backlog.size > MAX_BACKLOG) backlog.run();
         if (backlog.size > 0) this.replica.overtake();
         if (backlog.size > MAX_BACKLOG) await backlog.done;
-        cancelAlarm = giveUpAfter(poll || firstMarkAt ? SILENCE_MS : FIRST_FRAME_MS);
-        // The server responds but has been without a leader for a long time. Another server may be more current, also at this address.
-        const cutOff = performance.now() - began > LONGEST_PAUSE_MS + jitter && this.replica.ageMs > SILENCE_MS + jitter;
-        if (frame.case === "progress" && cutOff && backlog.size === 0) return backoff(0, 0);
       }
-      throw new Error("the stream ended unexpectedly");
-    } catch (error) {
-      throw stream.signal.aborted ? stream.signal.reason : error;
     } finally {
-      cancelAlarm();
+      supervisor.stop();
+      stream.close();
       closed.removeEventListener("abort", stop);
       await backlog.done; // the next stream resumes after the frames that have arrived
     }
   }
 
   /** Runs the replica's steps for a frame, and reports the result. */
-  *#handle(frame: FollowResponse["frame"], steps: Steps<boolean>, stream: AbortController): Steps {
+  *#handle(frame: FollowResponse["frame"], steps: Steps<boolean>, stream: Subscription, supervisor: Supervisor): Steps {
     const served = yield* steps;
     this.status?.observe(frame, served);
-    if (!served) return;
-    this.#failures = 0;
-    if (frame.case === "progress") this.#confirm(() => stream.abort(SUPERSEDED));
+    if (served) this.#failures = 0;
+    if (frame.case !== "progress") return;
+    supervisor.update(); // not before the first mark is handled, because until then the stream may change the history
+    if (served) this.#confirm(stream, frame.value);
+  }
+
+  /** Handles a progress mark that was served. */
+  #confirm(stream: Subscription, mark: Progress): void {
+    this.#lateAttempts.recordMark(mark);
+    if (leadMs(mark) > 0) this.#markSynced();
+    this.#thawed = false;
+    const supersede = (this.#interrupt = () => stream.abort(SUPERSEDED));
+    for (const [resolve, request] of this.#waiting) {
+      if (request > stream.covered) supersede();
+      else if (!this.replica.stale && this.#waiting.delete(resolve)) resolve();
+    }
+  }
+
+  /**
+   * Lets the start complete, if a mark was served. An old mark alone does not do that, because a short-lived process would miss the kills
+   * that another server has. It takes the end of its stream, or a search that has tried every address.
+   */
+  #markSynced(): void {
+    if (!this.replica.synced) return;
+    this.#starting = false;
+    this.#first.synced.resolve();
   }
 
   /** Decides after a completed poll whether to return to streaming. One buffered poll may be due to a pause of this process. */
@@ -194,20 +254,29 @@ export class Follower {
     if (this.#bufferedPolls === 2) this.events.log("a proxy buffers the flag stream; polling every second instead");
   }
 
-  /** Reports an outage once, and again only for a rejection that needs an operator's attention. Returns the backoff. */
-  #lost(cause: unknown): number {
-    const error = new Error(`subscription to ${this.server.address} failed: ${describe(cause)}`, { cause });
-    const topic = cause instanceof ServerError && cause.permanent ? cause.code : "outage";
-    this.replica.lose(error, topic);
+  /** Handles the failure of a stream while no other stream is served. Returns false if it is due to a frozen process, and is ignored. */
+  #recordFailure({ server }: Subscription, cause: unknown): boolean {
+    if (cause instanceof Silence && cause.frozen && !this.#thawed) {
+      this.#thawed = true;
+      return false;
+    }
+    this.#polling ||= cause instanceof Silence && cause.beforeFirstMark;
+    const error = new Error(`subscription to ${server.address} failed: ${describe(cause)}`, { cause });
+    this.replica.lose(error, cause instanceof ServerError && cause.permanent ? cause.code : "outage");
+    this.#failures++;
     // One throttled address must not delay the failover to the others.
-    const throttledMs = cause instanceof ServerError && this.#failures >= this.servers.length - 1 ? cause.retryAfterMs : 0;
-    const pauseMs = Math.min(LONGEST_PAUSE_MS, throttledMs) + backoff(this.#failures++, this.replica.outageMs);
-    if (this.replica.synced || this.#failures > this.servers.length) return pauseMs;
-    if (connectionRefused(cause)) this.#econnrefusedCount++;
-    if (this.#failures < this.servers.length) return this.replica.starting ? 0 : pauseMs; // try every address before the cache wait ends
-    this.#first.failed.resolve();
-    if (this.allRefused) this.#first.connectionRefused.resolve();
-    return pauseMs;
+    this.#throttledMs = cause instanceof ServerError && this.#failures >= this.servers.length ? cause.retryAfterMs : 0;
+    if (!this.replica.synced) {
+      if (this.#refused.set(server, connectionRefused(cause)).size === this.servers.length) this.#first.failed.resolve();
+      if (this.allRefused) this.#first.connectionRefused.resolve();
+    }
+    return true;
+  }
+
+  /** Returns the backoff of a client without a stream. It grows once every address could have failed. */
+  #failurePauseMs(): number {
+    const throttledMs = this.#failures > 0 ? Math.min(LONGEST_PAUSE_MS, this.#throttledMs) : 0;
+    return throttledMs + backoff(Math.max(0, this.#failures - this.servers.length), this.replica.outageMs);
   }
 }
 

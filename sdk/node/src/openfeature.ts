@@ -10,6 +10,7 @@ import type {
 } from "@openfeature/server-sdk";
 import { Client } from "./client.js";
 import type { ClientEvent, EventKind } from "./events.js";
+import { passive } from "./lifetime.js";
 import type { Middleware } from "./middleware.js";
 import { checkOptions, type Details, type OfflineOptions, type Options } from "./options.js";
 
@@ -45,7 +46,10 @@ export class HoistProvider implements Provider {
     if (this.#countsHttpRequests) client.countHttpRequests();
     if (this.#usesMiddleware) this.#middleware = client.middleware();
     this.#subscriptions.push(
-      client.on("CHANGED", ({ flags }) => this.events.emit(ProviderEvents.ConfigurationChanged, { flagsChanged: [...flags] })),
+      client.on(
+        "CHANGED",
+        passive(({ flags }) => this.events.emit(ProviderEvents.ConfigurationChanged, { flagsChanged: [...flags] })),
+      ),
     );
     let announced: EventKind = "ERROR";
     try {
@@ -122,7 +126,7 @@ export class HoistProvider implements Provider {
         if (kind !== announced) this.events.emit(event, { message: error?.message });
         announced = undefined;
       };
-      this.#subscriptions.push(client.on(kind, forward));
+      this.#subscriptions.push(client.on(kind, passive(forward)));
     }
   }
 }

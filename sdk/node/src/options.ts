@@ -56,7 +56,8 @@ export interface Options {
    */
   reportUse?: boolean | undefined;
   /**
-   * For scripts: the client does not keep the process alive, and closes itself once the process has nothing else to do. Default: false.
+   * Whether the process may exit once it has nothing else to do, which closes the client. By default it may, unless the application has
+   * a listener from `on`. True ignores listeners, and false keeps the process alive until `close`.
    */
   autoClose?: boolean | undefined;
   /** For your own certificate authority, a client certificate or a proxy: `new https.Agent({ ca })`. */
@@ -135,7 +136,7 @@ const CHECKS: Record<keyof Options, Check> = {
   offlineFile: ["a path", isText],
   cacheWaitMs: milliseconds(0),
   startTimeoutMs: milliseconds(0),
-  staleAfterMs: milliseconds(5000), // servers send a progress mark every 2 s
+  staleAfterMs: milliseconds(5000), // servers send a progress mark every second
   whenStale: ['"stale", "default" or "error"', (value) => value === "stale" || value === "default" || value === "error"],
   hooks: ["a list of functions", (value) => Array.isArray(value) && value.every((hook) => typeof hook === "function")],
   exposureAttributes: [

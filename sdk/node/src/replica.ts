@@ -103,16 +103,19 @@ export class Replica implements Kept {
     this.#announceAge();
   }
 
-  /** Prepares for a new stream, and returns the position to request. */
-  begin(): MessageInitShape<typeof FollowRequestSchema> & { $typeName?: undefined } {
-    const from = this.complete ? this.copy : new Copy();
-    this.#assembly = new Assembly(from);
+  /** Prepares for the frames of a new stream. They may overlap with changes that were served since its request. */
+  begin(): void {
+    this.#assembly = new Assembly(this.complete ? this.copy : new Copy());
     this.#killFinder = new KillFinder();
     this.#resetsAhead = 0;
+  }
+
+  /** Returns the position to request for a new stream. */
+  resumePosition(): MessageInitShape<typeof FollowRequestSchema> & { $typeName?: undefined } {
     const { epoch, revision, changed, changedAt } = this.copy;
     if (epoch === "") return {};
     return {
-      epoch: from.epoch,
+      epoch: this.complete ? epoch : "",
       revision: BigInt(revision),
       lastChange: { epoch, revision: BigInt(changed), changedAt: BigInt(changedAt) },
       sameToken: this.synced,

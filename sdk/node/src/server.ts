@@ -48,7 +48,6 @@ export class Server {
   readonly address: string;
   readonly #headers: Record<string, string> = {};
   readonly #agent: http.Agent | undefined;
-  readonly #holdsProcess: boolean;
 
   /** Creates a Server for each address in the options. */
   static all(options: Options): Server[] {
@@ -59,14 +58,13 @@ export class Server {
     return addresses.map((address) => new Server(address, options));
   }
 
-  private constructor(address: string, { token, tenant, environment, agent, autoClose }: Options) {
+  private constructor(address: string, { token, tenant, environment, agent }: Options) {
     const text = address.includes("://") ? address : `http://${address}`;
     const url = /^https?:/i.test(text) && URL.canParse(text) ? new URL(text) : undefined;
     if (address.includes("@")) throw new TypeError("hoist: addr takes no user or password; use the option token");
     if (!url) throw new TypeError(`hoist: addr ${JSON.stringify(address)} must be a URL such as http://127.0.0.1:7700, or host:port`);
     this.address = url.origin + url.pathname.replace(/\/$/, "");
     this.#agent = agent;
-    this.#holdsProcess = !autoClose;
     // Secrets and .env files often add a trailing newline.
     if (token?.trim()) this.#headers["authorization"] = `Bearer ${token.trim()}`;
     if (tenant?.trim()) this.#headers["x-tenant-id"] = tenant.trim();
@@ -128,7 +126,7 @@ export class Server {
       this.closeIdleConnections(MAX_CONNECTION_AGE_MS);
       const sent = this.#protocol.request(url, { method: "POST", headers, agent: this.#agent }, resolve).on("error", reject);
       sent.on("socket", (socket) => trackConnection(socket, this.address));
-      if (!this.#holdsProcess) sent.on("socket", (socket) => unrefDuring(sent, socket));
+      sent.on("socket", (socket) => unrefDuring(sent, socket));
       // The option `signal` would destroy the socket with an error. If the response is complete by then, Node has no listener for that
       // error, and the process crashes.
       const abort = () => {

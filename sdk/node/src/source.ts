@@ -9,6 +9,8 @@ import type { RequestCounter } from "./requests.js";
 /** The backend that supplies a client's flags and receives its reports: servers, or a test double. */
 export interface Source {
   readonly events: Events;
+  /** Set if it subscribes to servers, and so must be closed when the process ends. */
+  readonly connects?: true;
   /** The served copy of the environment. */
   readonly copy: Copy;
   /** The time since the copy was last confirmed current. */

@@ -32,6 +32,7 @@ const CLOSE_TIMEOUT_MS = 2000;
 /** The Source that subscribes to servers. It wires the components together and owns all background work. */
 export class Upstream implements Source {
   readonly events: Events;
+  readonly connects = true;
   readonly started: Promise<void>;
   readonly requests: RequestCounter | undefined;
   readonly #replica: Replica;
@@ -68,7 +69,8 @@ export class Upstream implements Source {
 
     const cache = cacheFile ? new Cache(cacheFile, options, events) : undefined;
     const kept = cache?.load();
-    replica.starting = cache !== undefined;
+    replica.starting = true;
+    if (!cache) void follower.synced.then(() => replica.completeStart());
     if (kept) replica.restore(kept);
     const start = (this.#start = cacheFile ? new Start(replica, follower, events, cacheFile) : undefined);
 
@@ -116,7 +118,6 @@ export class Upstream implements Source {
       replica.close();
       tracker.close();
     });
-    if (!options.autoClose) this.#done = this.#done.finally(holdProcess());
   }
 
   get copy(): Copy {

@@ -12,6 +12,9 @@ import type { Options } from "../src/options.js";
 import { scratch } from "./helpers.js";
 import { startHoist } from "./hoist.js";
 
+const PROVIDER_URL = JSON.stringify(new URL("../src/openfeature.js", import.meta.url));
+const START_PROVIDER = `await new (await import(${PROVIDER_URL})).HoistProvider(flags).initialize();`;
+
 function scriptArguments(options: Options, body: string): string[] {
   const code = `import { Client } from ${JSON.stringify(new URL("../src/index.js", import.meta.url))};
     const flags = new Client(${JSON.stringify({ application: "script", startTimeoutMs: 60_000, ...options })});
@@ -31,7 +34,7 @@ test("autoClose: a finished script sends its last reports and exits", async (t) 
     flags.number("cart.max-items", 0);
     flags.track("purchase", { targetingKey: "ann" });
     console.log(await flags.flush(), flags.number("cart.max-items", 0));`;
-  assert.equal(await runScript({ ...hoist.options, cacheFile, autoClose: true }, body), "true 99\n");
+  assert.equal(await runScript({ ...hoist.options, cacheFile }, body), "true 99\n");
   assert.match(await hoist.run("flag usage cart.max-items"), /2 evaluations/);
   assert.doesNotMatch(await hoist.run("clients"), /script on/);
   assert.ok(existsSync(cacheFile));
@@ -43,19 +46,34 @@ test("autoClose: a script exits while the server is silent", async (t) => {
   await once(silent, "listening");
   const addr = `127.0.0.1:${(silent.address() as AddressInfo).port}`;
   const body = `await flags.ready().catch(() => console.log("no flags")); flags.track("purchase", { targetingKey: "ann" });`;
-  assert.equal(await runScript({ addr, startTimeoutMs: 200, autoClose: true }, body), "no flags\n");
+  assert.equal(await runScript({ addr, startTimeoutMs: 200 }, body), "no flags\n");
 });
 
-for (const [name, autoClose, ownWork] of [
-  ["without it, the client keeps the process alive", undefined, ""],
-  ["a script that still works gets kills", true, "setInterval(() => {}, 1000);"],
+for (const [name, autoClose, body] of [
+  ["a script that has removed its listener exits", undefined, `flags.on("CHANGED", () => {})();`],
+  ["a script with a listener exits once it closes the client", undefined, `flags.on("CHANGED", () => {}); await flags.close();`],
+  ["with true, a script with a listener exits", true, `flags.on("CHANGED", () => {});`],
+  ["the listeners of the OpenFeature provider do not count", undefined, START_PROVIDER],
+] as const) {
+  test(`autoClose: ${name}`, async (t) => {
+    const hoist = await startHoist(t);
+    assert.equal(await runScript({ ...hoist.options, autoClose }, `await flags.ready(); ${body} console.log("done");`), "done\n");
+  });
+}
+
+const PRINT_KILL = `console.log(flags.boolean("new-checkout", true))`;
+const POLL_FOR_KILL = `setInterval(() => flags.boolean("new-checkout", true) || ${PRINT_KILL}, 10)`;
+
+for (const [name, autoClose, work] of [
+  ["a listener keeps the process alive", undefined, `flags.on("CHANGED", () => ${PRINT_KILL});`],
+  ["with false, the client keeps the process alive", false, `${POLL_FOR_KILL}.unref();`],
+  ["a script that still works gets kills", undefined, `${POLL_FOR_KILL};`],
 ] as const) {
   test(`autoClose: ${name}`, async (t) => {
     const hoist = await startHoist(t);
     const body = `await flags.ready();
-      ${ownWork}
+      ${work}
       process.on("beforeExit", () => console.log("idle"));
-      flags.on("CHANGED", () => console.log(flags.boolean("new-checkout", true)));
       console.log("ready");`;
     const script = spawn(process.execPath, scriptArguments({ ...hoist.options, autoClose }, body));
     t.after(() => script.kill());

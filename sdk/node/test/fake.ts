@@ -18,7 +18,11 @@ export const record = <T extends { key: string }>(flag: T) => ({
   body: Buffer.from(JSON.stringify(flag)),
 });
 export const config = (key: string, value: string) => record({ key, kind: "config", type: "string", value });
-export const progress = (revision: bigint, ageMs = 0n, epoch = "e"): Frame => ({ case: "progress", value: { epoch, revision, ageMs } });
+/** By default, the stream never becomes late, so the client opens no stream that a test does not expect. */
+export const progress = (revision: bigint, ageMs = 0n, epoch = "e", lateAfterMs = 86_400_000n): Frame => ({
+  case: "progress",
+  value: { epoch, revision, ageMs, lateAfterMs },
+});
 export const goAway: Frame = { case: "goAway", value: {} };
 
 export function snapshot(revision: bigint, records: Record[], epoch = "e"): Frame {

@@ -5,7 +5,7 @@ import { join } from "node:path";
 import { test } from "node:test";
 import { setImmediate as nextTurn } from "node:timers/promises";
 import { RecordKind } from "../src/api/hoist/v1/sync_pb.js";
-import { backoff } from "../src/follower.js";
+import { backoff } from "../src/backoff.js";
 import { Client, type Options } from "../src/index.js";
 import { envelope } from "../src/server.js";
 import { config, difference, encode, goAway, progress, record, snapshot, startFake, type Frame } from "./fake.js";
@@ -300,11 +300,9 @@ test("stream: waits for the time in Retry-After", async (t) => {
 
 test("stream: leaves a cut-off server behind one address, on a new connection", async (t) => {
   const { client, fake, stream } = await following(t);
-  const clock = performance.now.bind(performance);
-  t.mock.method(performance, "now", () => clock() + 38_000); // beyond 30 s and the largest jitter
   client.track("purchase", { targetingKey: "ann" });
   await client.flush(); // leaves a connection in the pool
-  stream.send(progress(BigInt(client.status().revision), 31_000n));
+  stream.send(progress(BigInt(client.status().revision), 3000n, "e", 2000n));
   assert.equal((await fake.accept()).response.socket!.bytesWritten, 0);
   assert.ok(client.status().connected);
 });

@@ -16,7 +16,7 @@ def hoist(tmp_path: Path) -> Iterator[Hoist]:
 
 @pytest.fixture
 def scripted(monkeypatch: pytest.MonkeyPatch) -> Iterator[Scripted]:
-    monkeypatch.setattr("hoistflags._follower.FIRST_PAUSE", 0.01)
+    monkeypatch.setattr("hoistflags._lateness.FIRST_PAUSE", 0.01)
     monkeypatch.setattr("hoistflags._start.RENEW_WAIT", 0)  # this server often stays silent
     with Scripted() as server:
         yield server

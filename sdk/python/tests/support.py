@@ -119,7 +119,8 @@ def record(key: str, value: object, **more: object) -> dict[str, object]:
 
 
 def progress(revision: int, epoch: str = "e", age: int = 0) -> bytes:
-    return envelope({"progress": {"epoch": epoch, "revision": str(revision), "ageMs": str(age * 1000)}})
+    """Return a mark whose stream never becomes late, so that the client opens no stream that a test does not expect."""
+    return envelope({"progress": {"epoch": epoch, "revision": str(revision), "ageMs": str(age * 1000), "lateAfterMs": "86400000"}})
 
 
 def snapshot(revision: int, *records: object, epoch: str = "e", age: int = 0) -> bytes:

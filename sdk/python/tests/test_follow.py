@@ -9,7 +9,7 @@ from support import HEAD, PATIENCE, Connect, Heard, Scripted, difference, envelo
 
 from hoistflags import Client
 from hoistflags._events import Observer
-from hoistflags._follower import backoff
+from hoistflags._lateness import backoff
 
 MALFORMED = {
     "not HTTP": b"SSH-2.0-\x1b[31m\r\n",
@@ -138,25 +138,6 @@ def test_stream_reports_unreadable_flag_with_upgrade_hint(
     flags = connect(scripted.addr, cache_file=tmp_path / "flags", cache_wait=PATIENCE)  # the end of this wait is logged too
     assert "upgrade" in flags.integer_details("new", 0).error
     assert [message[:16] for message in caplog.messages] == ["cannot read new:"]
-
-
-def test_stream_abandons_leaderless_server(scripted: Scripted, connect: Connect, monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr("hoistflags._follower.LONGEST_PAUSE", 0)
-    monkeypatch.setattr("hoistflags._follower.UNCONFIRMED_JITTER", 0)
-    flags = connect([f"{scripted.addr}/a", f"{scripted.addr}/b/"])
-    paths = {scripted.accept().send(HEAD, snapshot(1, age=100)).path, scripted.accept().path}
-    assert (paths, flags.status.error) == ({"/a/hoist.v1.SyncService/Follow", "/b/hoist.v1.SyncService/Follow"}, "")
-
-
-def test_stream_abandons_leaderless_server_behind_one_address(
-    scripted: Scripted, connect: Connect, monkeypatch: pytest.MonkeyPatch
-) -> None:
-    monkeypatch.setattr("hoistflags._follower.LONGEST_PAUSE", 0)
-    monkeypatch.setattr("hoistflags._follower.UNCONFIRMED_JITTER", 0)
-    flags = connect(scripted.addr)
-    scripted.accept().send(HEAD, snapshot(1, record("f", True), age=100))
-    scripted.accept()
-    assert (flags.boolean("f", False), flags.status.error) == (True, "")
 
 
 def test_stream_go_away_is_not_an_error(scripted: Scripted, connect: Connect) -> None:

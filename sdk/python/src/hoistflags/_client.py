@@ -42,7 +42,7 @@ from ._wsgi import WSGIApp, WSGIRequest
 if TYPE_CHECKING:
     from typing_extensions import Self
 
-_LEAST_STALE_AFTER = 5  # servers send a progress mark every 2 s; a lower limit would mark healthy data as stale
+_LEAST_STALE_AFTER = 5  # servers send a progress mark every second; a lower limit would mark healthy data as stale
 _CLOSE_WAIT = 5
 _CLOSER = "hoist-closer"  # the name of the threads that wait for the end of a worker
 
@@ -57,7 +57,7 @@ class _Source:
 
     servers: list[Server]
     cache: Cache | None
-    start: Start | None  # set only if there is a cache
+    start: Start
     identity: Fields | None  # None if reporting is turned off
     sample_contexts: bool
     exposure_attributes: tuple[str, ...]
@@ -79,7 +79,7 @@ class _Threads:
         self._writers = [spawn("reporter", partial(self.reporter.run, self._stopped))]
         if source.cache:
             self._writers.append(spawn("cache", partial(source.cache.run, self._stopped)))
-        if source.start and live.starting:
+        if live.starting:
             spawn("start", partial(source.start.run, self._stopped))
 
     def count_requests(self) -> None:
@@ -185,7 +185,7 @@ class Client(Getters):
         headers = {"Authorization": token and f"Bearer {token}", "X-Tenant-ID": tenant, "X-Hoist-Environment": environment}
         servers = [Server(address, {name: text for name, text in headers.items() if text}, tls) for address in _addresses(addr)]
         cache = Cache(live, cache_file, tenant, environment, token) if cache_file else None
-        start = Start(live, cache, cache_wait) if cache else None
+        start = Start(live, cache, cache_wait)
         source = _Source(servers, cache, start, identity if report_use else None, sample_contexts, attributes, units)
         self._setup(live, source, when_stale, hooks)
         self._start()
@@ -237,7 +237,7 @@ class Client(Getters):
         self._must_be_ready()
 
     def _must_be_ready(self) -> None:
-        if self._source and self._source.start:
+        if self._source:
             self._source.start.fall_back("the start ended before a server responded")
         if not (status := self.status).ready:
             raise NotReadyError(
@@ -391,7 +391,7 @@ class Client(Getters):
         """Unsubscribe, send pending events and usage, and save the cache file, within 5 s. Getters keep returning the last known flags."""
         _running.discard(self)
         deadline = time.monotonic() + _CLOSE_WAIT
-        if self._threads and self._source and self._source.start:
+        if self._threads and self._source:
             self._source.start.await_renewal()
         threads, self._threads, self._reporter = self._threads, None, None
         self._live.closed = True

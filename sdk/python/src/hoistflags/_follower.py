@@ -1,4 +1,4 @@
-"""Keeps one stream open, fails over between servers, and publishes the received state."""
+"""Serves one stream after another, and publishes the received state."""
 
 import logging
 import math
@@ -7,34 +7,27 @@ import threading
 import time
 from contextlib import closing, nullcontext
 from dataclasses import replace
+from functools import partial
 
 from ._assembly import Assembly
-from ._background import Stop, chance
-from ._connect import Server, ServerError, Stream, describe
+from ._background import Stop, chance, spawn
+from ._connect import Server, ServerError, describe
 from ._dropped_kills import warn_of_dropped_kills
 from ._evaluator import SCHEMA_VERSION
 from ._json import Fields, get, whole
+from ._lateness import FIRST_PAUSE, LONGEST_PAUSE, LateAttempts, Mark, backoff, mark_of
 from ._live import Live, State, log
 from ._pacing import paced
 from ._publisher import Publisher
+from ._search import Search
 from ._status import Confirmer, Session
+from ._subscription import FIRST_ANSWER, SILENCE, Subscription
 
 # All in seconds.
-SILENCE = 15.0  # a connection without a frame for this long is dead; servers send one every 2 s
-FIRST_ANSWER = 5.0  # the timeout until the first progress mark, so that a dead host or a buffering proxy cannot exhaust the startup
+OLD_AGE = 15.0  # an older progress mark causes a warning
 UNBUFFERED_LEAD = 0.5  # servers end a poll after 1 s; if its first progress mark arrives this much earlier, nothing buffers the response
-FIRST_PAUSE = 0.5
-LONGEST_PAUSE = 30.0
-LONGEST_EARLY_PAUSE = 5.0  # most outages are short, and a client misses kills while it waits
-EARLY_OUTAGE = 60.0  # the part of an outage to which that limit applies
 HARMLESS_AGE = 10.0  # while the flags are newer, a broken stream causes no warning; a silent stream takes longer to fail, so it does
-UNCONFIRMED_JITTER = 7.0  # longest random delay before leaving an unconfirmed stream, so that clients do not reconnect together
-
-
-def backoff(failures: int, outage: float) -> float:
-    """Return an exponential backoff with full jitter, so that clients that lost the same server do not reconnect together."""
-    limit = LONGEST_EARLY_PAUSE if outage < EARLY_OUTAGE else LONGEST_PAUSE
-    return chance.uniform(0, min(limit, FIRST_PAUSE * 2 ** min(failures, 16)))
+GRACE = 0.1  # lets a process that was paused read the frames that have arrived meanwhile
 
 
 class Follower:
@@ -44,50 +37,62 @@ class Follower:
         self._live, self._session = live, session  # there is no session if reporting is turned off
         self._publisher = publisher
         self._servers = chance.sample(servers, len(servers))  # a random order spreads clients over the cluster
+        self._server = self._servers[0]
         self._assembly = Assembly(live)
-        self._wake = threading.Event()  # interrupts the backoff
+        self._wake = threading.Event()  # interrupts the waits of a client without a stream
         self._requests = live.received.confirmed  # the number of request_confirmation calls
-        self._covered = self._requests  # the number of those calls that preceded the open stream
-        self._confirmed: Stream | None = None  # the open stream, once it has delivered a progress mark
-        self._superseded: Stream | None = None  # a stream that request_confirmation interrupted
-        self._stream: Stream | None = None
+        self._covered = self._requests  # the number of those calls that preceded the newest stream
+        self._confirmed: Subscription | None = None  # the served stream, once it has delivered a progress mark
+        self._superseded = False  # request_confirmation has interrupted that stream
+        self._successor: Subscription | None = None  # has replaced the served stream
+        self._open: set[Subscription] = set()
+        self._late_attempts = LateAttempts()
         self._confirmer: Confirmer | None = None
         self._stopped = Stop()
         self._publishing = threading.RLock()  # nothing is published once stop has returned
-        self._failures = self._refusals = 0
+        self._failures = 0  # failed streams since a frame was served
+        self._refused: dict[Server, bool] = {}  # for each address that has failed, whether it refused the connection
         self._polling = False  # the next request is a poll: a stream that the server ends, which makes a buffering proxy deliver it
         self._buffered_polls = 0  # consecutive polls that arrived all at once
-        self._first_mark = math.inf  # when the first progress mark of the open stream arrived
         self._reported: set[str] = set()  # the error kinds that were reported during this outage
         self._outage_began = -math.inf  # when the first of them was reported
         self._warned = False  # a warning has reported a failure or old flags, and no server has confirmed the flags since
 
     def upstream(self) -> Server:
-        """Return the connected server, or the next one to try."""
-        return self._servers[0]
+        """Return the connected server, or the most recent one."""
+        return self._server
 
     def failover_order(self) -> list[Server]:
         """Return all servers, starting with upstream."""
-        return self._servers
+        return [self._server_after(self._server, steps) for steps in range(len(self._servers))]
 
     def run(self) -> None:
         """Keep a stream open until stop is called."""
+        first = self._server
         # With gevent, wait yields. The child of a fork must not connect before gevent has reset its event loop.
-        while not self._stopped.wait(0):
-            polled = self._polling
+        while not self._stopped.wait(0) and (stream := self._successor or _Connecting(self, first).run()):
+            self._successor, first = None, stream.server
             try:
-                pause = self._follow()
-            except Exception as error:  # noqa: BLE001 - whatever a server sends, this thread must survive to receive the next kill
-                if self._superseded and not self._assembly.gap:
-                    continue
-                untried = self._live.starting and self._failures < len(self._servers) - 1
-                outage = time.monotonic() - self._outage_began if self._reported else 0
-                pause = 0 if untried else backoff(self._failures, outage)  # try every address before the cache wait ends
-                self._lost(self._diagnose(error))
-            if not self._stopped.is_set():  # when stopping, keep the server that worked for the final reports
-                if not polled or self._failures or self._live.received.age > SILENCE:  # a poll ends without a reason to leave its server
-                    self._servers = self._servers[1:] + self._servers[:1]
+                pause, error = self._serve(stream), None
+            except Exception as failure:  # noqa: BLE001 - whatever a server sends, this thread must survive to receive the next kill
+                pause, error = 0, failure
+            if self._assembly.gap:
+                self._publish(replace(self._live.received, resumable=False))
+            if self._successor:
+                continue
+            self._settle()
+            if error and self._superseded:
+                continue
+            if error:
+                self._lost(stream, error)
+                pause = self._failure_pause()
+            if error or not stream.poll or stream.lateness.old_mark:  # a poll ends without a reason to leave its server
+                first = self._server_after(first)
+            self._wake.clear()
+            if not self._is_hurried() and not self._stopped.is_set():
                 self._wake.wait(pause)
+        if self._successor and not self._stopped.forked:
+            self._successor.close()
 
     def stop(self) -> None:
         """Make run return."""
@@ -95,8 +100,8 @@ class Follower:
             self._publish(replace(self._live.received, connected=False))
             self._stopped.set()
         self._wake.set()
-        if self._stream:
-            self._stream.interrupt()
+        for stream in self._open.copy():
+            stream.interrupt()
 
     def request_confirmation(self) -> int:
         """Make run open a new stream, and return the value of State.confirmed that shows its first progress mark."""
@@ -113,24 +118,42 @@ class Follower:
 
     def _supersede(self) -> None:
         """End the open stream if a request came after it. It has delivered a mark, so frequent calls cannot starve confirmations."""
-        if self._confirmed and self._requests > self._covered:
-            self._superseded, self._confirmed = self._confirmed, None
-            self._superseded.interrupt()
+        if self._confirmed and self._requests > self._confirmed.covered:
+            self._superseded = True
+            self._confirmed.interrupt()
+            self._confirmed = None
 
     def disown(self) -> None:
-        """Leave the stream to the parent after a fork."""
-        if self._stream:
-            self._stream.disown()
+        """Leave the streams to the parent after a fork."""
+        for stream in self._open.copy():
+            stream.disown()
 
-    def _follow(self) -> float:
-        """Read one stream until the client should switch servers, and return the delay before reconnecting."""
-        served, began = self._live.received, time.monotonic()
-        jitter = chance.uniform(0, UNCONFIRMED_JITTER)
-        self._assembly, self._first_mark, poll = Assembly(self._live), math.inf, self._polling
-        with self._publishing:
-            self._covered, self._confirmed, self._superseded = self._requests, None, None
-            self._wake.clear()
-        position = {"epoch": self._assembly.epoch, "revision": str(served.revision)}
+    def _server_after(self, server: Server, steps: int = 1) -> Server:
+        return self._servers[(self._servers.index(server) + steps) % len(self._servers)]
+
+    def _is_hurried(self) -> bool:
+        """Return whether a call of request_confirmation waits for a new stream."""
+        return self._requests > self._covered
+
+    def _failure_pause(self) -> float:
+        """Return the backoff of a client without a stream. It grows once every address could have failed."""
+        outage = time.monotonic() - self._outage_began if self._reported else 0
+        return backoff(max(0, self._failures - len(self._servers)), outage)
+
+    def _settle(self) -> None:
+        """Let the start complete, if a mark was served.
+
+        An old mark alone does not do that, because a short-lived process would miss the kills that another server has. It takes the end of
+        its stream, or a search that has tried every address.
+        """
+        if self._live.received.synced and not self._live.settled:
+            self._live.settled = True
+            self._live.wake()
+
+    def _subscribe(self, server: Server, *, poll: bool) -> Subscription:
+        """Prepare a stream that continues from the received state. It connects at its first read."""
+        served = self._live.received
+        position = {"epoch": served.snapshot.epoch if served.resumable else "", "revision": str(served.revision)}
         request: Fields = {**position, "reportsUse": bool(self._session), "form": SCHEMA_VERSION, "memberEdits": True}
         if self._session:
             request["client"] = self._session.client
@@ -140,45 +163,74 @@ class Follower:
             request["sameToken"] = True
         if poll:
             request["poll"] = True
-        hurried = not poll or self._live.received.connected or self._failures < len(self._servers) - 1
-        self._stream = Stream(self.upstream(), "SyncService/Follow", request, FIRST_ANSWER if hurried else SILENCE)
-        confirmer = self._confirmer = Confirmer(self._live, self._session, self.upstream()) if self._session else None
-        messages = self._stream.messages(lambda: SILENCE if poll or self._first_mark < math.inf else FIRST_ANSWER)
-        with closing(self._stream), closing(messages), closing(confirmer) if confirmer else nullcontext():
-            if self._stopped.is_set():  # stop was called while there was no stream to interrupt
-                return 0
-            for frame in paced(messages):
-                if "progress" in frame:
-                    self._first_mark = min(self._first_mark, time.monotonic())
-                if "goAway" in frame:
-                    if poll:
-                        self._finish_poll()
-                    within = whole(get(frame, "goAway", dict), "retryWithinMs") / 1000
-                    return chance.uniform(0, min(LONGEST_PAUSE, within if within > 0 else FIRST_PAUSE))
-                if self._session:
-                    self._session.negotiate(frame)  # before the frame is served, so that an early close sends the right final report
-                served_now = self._take(frame, began if poll else time.monotonic())  # a poll may have waited in a buffer
-                if confirmer:
-                    confirmer.observe(frame, served_now, self._live.received.revision)
-                if "progress" in frame and time.monotonic() - began > LONGEST_PAUSE + jitter and self._live.received.age > SILENCE + jitter:
-                    return backoff(0, 0)  # the server has lost its leader; another may be more current, also at this address
-        raise ConnectionError("the stream ended without a go-away")
+        self._covered = self._requests
+        stream = Subscription(server, request, self._covered, SILENCE if poll and self._failures else FIRST_ANSWER, self._open.discard)
+        self._open.add(stream)
+        if self._stopped.is_set():  # stop has missed it
+            stream.interrupt()
+        return stream
 
-    def _diagnose(self, error: Exception) -> Exception:
-        """Switch to polling if the stream timed out before its first progress mark, and return the error to report."""
-        if not isinstance(error, TimeoutError) or self._first_mark < math.inf:
-            return error
-        self._polling = True
-        return TimeoutError("timed out: no data received; the server is unreachable, or a proxy may be buffering the stream")
+    def _serve(self, stream: Subscription) -> float:
+        """Apply the frames of a stream until a go-away, and return the delay before reconnecting. It closes the stream."""
+        self._assembly = Assembly(self._live)  # the frames may overlap with changes that were received since the request
+        with self._publishing:
+            self._server, self._confirmed, self._superseded = stream.server, None, False
+        confirmer = self._confirmer = Confirmer(self._live, self._session, stream.server) if self._session else None
+        supervisor = None
+        try:
+            with closing(stream), closing(confirmer) if confirmer else nullcontext():
+                for frame, sent_at in paced(stream):
+                    if "goAway" in frame:
+                        if stream.poll:
+                            self._finish_poll(stream)
+                        within = whole(get(frame, "goAway", dict), "retryWithinMs") / 1000
+                        return chance.uniform(0, min(LONGEST_PAUSE, within if within > 0 else FIRST_PAUSE))
+                    if self._session:
+                        self._session.negotiate(frame)  # before the frame is served, so that an early close sends the right final report
+                    served_now = self._take(frame, sent_at, stream.covered)
+                    if confirmer:
+                        confirmer.observe(frame, served_now, self._live.received.revision)
+                    if mark := mark_of(frame):
+                        if served_now:
+                            self._confirm(stream, mark)
+                        # Not before the first mark, because until then the stream may change the history.
+                        supervisor = supervisor or spawn("supervisor", partial(self._supervise, stream))
+            raise ConnectionError("the stream ended without a go-away")
+        finally:
+            if supervisor and not self._stopped.forked:
+                supervisor.join()
 
-    def _finish_poll(self) -> None:
+    def _confirm(self, stream: Subscription, mark: Mark) -> None:
+        """Handle a progress mark that was served."""
+        self._late_attempts.record_mark(mark)
+        if mark.lead > 0:
+            self._settle()
+        with self._publishing:
+            if not self._superseded:
+                self._confirmed = stream
+                self._supersede()
+
+    def _supervise(self, stream: Subscription) -> None:
+        """Search for a successor whenever a stream is late, and interrupt the stream once there is one."""
+        lateness = stream.lateness
+        while True:
+            lateness.changed.clear()
+            if stream.ended or self._stopped.is_set():
+                return
+            if (remaining := lateness.remaining()) > 0:
+                lateness.changed.wait(min(remaining, threading.TIMEOUT_MAX))
+            elif not self._stopped.wait(GRACE) and (successor := _Replacing(self, stream).run()):
+                self._successor = successor
+                stream.interrupt()
+
+    def _finish_poll(self, poll: Subscription) -> None:
         """Decide after a completed poll whether to return to streaming. One buffered poll may be due to a pause of this process."""
-        self._polling = time.monotonic() - self._first_mark < UNBUFFERED_LEAD
+        self._polling = time.monotonic() - poll.first_mark < UNBUFFERED_LEAD
         self._buffered_polls = self._buffered_polls + 1 if self._polling else 0
         if self._buffered_polls == 2:
             log.warning("a proxy buffers the flag stream; polling every second instead")
 
-    def _take(self, frame: Fields, sent_at: float) -> bool:
+    def _take(self, frame: Fields, sent_at: float, covered: int) -> bool:
         """Apply a frame that the server sent at the given time, and return whether its result is served."""
         assembly, served = self._assembly, self._live.received
         known_at = served.known_at
@@ -209,35 +261,35 @@ class Follower:
             log.warning("the server could not verify that revision %d is from its history; it was replaced by a snapshot", served.revision)
             served, assembly.reset = replace(served, reset_at=time.monotonic()), False
         if mark:
-            served = self._record_mark(served, sent_at, age=sent_at - known_at)
+            served = replace(self._record_mark(served, sent_at, age=sent_at - known_at), confirmed=covered)
         state = replace(served, snapshot=assembly.snapshot, revision=assembly.revision, known_at=max(known_at, served.known_at))
         self._publish(replace(state, resumable=True, connected=True, error=""))
         self._failures = 0
-        if mark and not self._superseded:
-            with self._publishing:
-                self._confirmed = self._stream
-                self._supersede()
         return True
 
     def _record_mark(self, served: State, sent_at: float, age: float) -> State:
         """Return the state after a progress mark, which ends an outage if it confirms the flags. See "Outages" in sdk/spec/stream.md."""
-        confirms = sent_at - self._outage_began >= 2 * age or (not served.synced and age <= SILENCE)
+        confirms = sent_at - self._outage_began >= 2 * age or (not served.synced and age <= OLD_AGE)
         if confirms:
             self._reported.clear()
-        recovers = self._warned and not self._reported and age <= SILENCE
+        recovers = self._warned and not self._reported and age <= OLD_AGE
         if not served.synced or recovers:
             log.info("subscribed to %s at revision %d", self.upstream().address, self._assembly.revision)
         if recovers:
             self._warned = False
-        elif not self._warned and age > SILENCE:
+        elif not self._warned and age > OLD_AGE:
             self._warned = True
             log.warning("the upstream has lost contact with its cluster; serving the last known flags")
-        return replace(served, synced=True, confirmed=self._covered, outage="" if confirms else served.outage)
+        return replace(served, synced=True, outage="" if confirms else served.outage)
 
-    def _lost(self, error: Exception) -> None:
+    def _lost(self, stream: Subscription, error: Exception) -> None:
+        """Handle the failure of a stream while no other stream is served."""
         if self._stopped.is_set():
             return
-        message = f"subscription to {self.upstream().address} failed: {describe(error)}"
+        if isinstance(error, TimeoutError) and stream.first_mark == math.inf:
+            self._polling = True
+            error = TimeoutError("timed out: no data received; the server is unreachable, or a proxy may be buffering the stream")
+        message = f"subscription to {stream.server.address} failed: {describe(error)}"
         # Log and emit once per outage, and once more if a server rejects the client, which needs an operator's attention.
         kind = error.code if isinstance(error, ServerError) and error.code != "unavailable" else ""
         known, state = kind in self._reported, self._live.received
@@ -250,14 +302,86 @@ class Follower:
             self._outage_began = time.monotonic()
         self._reported.add(kind)
         self._failures += 1
-        self._refusals += isinstance(error, ConnectionRefusedError | socket.gaierror)
-        if not state.synced and self._failures == len(self._servers):
-            state = replace(state, unreachable="refused" if self._refusals == self._failures else "failed")
-        if self._assembly.gap:
-            state = replace(state, resumable=False)
+        self._refused[stream.server] = isinstance(error, ConnectionRefusedError | socket.gaierror)
+        if not state.synced and len(self._refused) == len(self._servers):
+            state = replace(state, unreachable="refused" if all(self._refused.values()) else "failed")
         self._publish(replace(state, connected=False, error=message, outage=state.outage if known else message))
 
     def _publish(self, state: State) -> None:
         with self._publishing:
             if not self._stopped.is_set():
                 self._publisher.accept(state)
+
+
+class _Connecting(Search):
+    """The search of a client without a stream. The first attempt to deliver a frame wins."""
+
+    def __init__(self, follower: Follower, first: Server) -> None:
+        super().__init__(follower._wake)
+        self._follower, self._next = follower, first
+
+    def is_over(self) -> bool:
+        return self._follower._stopped.is_set()
+
+    def pause(self) -> float:
+        return 0 if self.opened < len(self._follower._servers) else self._follower._failure_pause()
+
+    def is_hurried(self) -> bool:
+        return self._follower._is_hurried()
+
+    def open(self) -> Subscription | None:
+        follower, busy = self._follower, {attempt.server for attempt in self.pending}
+        if len(busy) == len(follower._servers):
+            return None
+        while self._next in busy:
+            self._next = follower._server_after(self._next)
+        follower._server, self._next = self._next, follower._server_after(self._next)
+        return follower._subscribe(follower._server, poll=follower._polling)
+
+    def read(self, attempt: Subscription) -> None:
+        attempt.read_ahead()
+
+    def decide(self, attempt: Subscription, error: Exception | None) -> bool:
+        if error:
+            self._follower._lost(attempt, error)
+        return not error
+
+
+class _Replacing(Search):
+    """The search for the successor of a late stream. The first attempt with a better mark wins."""
+
+    def __init__(self, follower: Follower, late: Subscription) -> None:
+        super().__init__(late.lateness.changed)
+        self._follower, self._late = follower, late
+        self._tried: set[Server] = set()
+
+    def is_over(self) -> bool:
+        return self._late.ended or self._follower._stopped.is_set() or self._late.lateness.remaining() > 0
+
+    def pause(self) -> float:
+        return self._follower._late_attempts.pause(len(self._follower._servers), starting=not self._follower._live.settled)
+
+    def may_hedge(self) -> bool:
+        return self._late.lateness.is_silent()  # otherwise a slow attempt points to an overload, which more attempts would worsen
+
+    def open(self) -> Subscription | None:
+        if any(attempt.unread for attempt in self.pending):  # it is receiving a snapshot or a large change
+            return None
+        self._follower._late_attempts.record_attempt()
+        return self._follower._subscribe(self._follower._server_after(self._late.server, self.opened + 1), poll=False)
+
+    def read(self, attempt: Subscription) -> None:
+        for frame in paced(iter(attempt.read_ahead, None)):
+            if "progress" in frame:
+                return
+
+    def decide(self, attempt: Subscription, error: Exception | None) -> bool:
+        if not error and (mark := mark_of(attempt.unread[-1][0])):
+            if self._late.lateness.yields_to(mark):
+                return True
+            self._follower._late_attempts.record_mark(mark)
+        log.debug("the stream is late, and %s cannot replace it: %s", attempt.server.address, describe(error or "it is not more current"))
+        self._tried.add(attempt.server)
+        if len(self._tried) == len(self._follower._servers):
+            self._follower._settle()
+        return False

@@ -96,6 +96,7 @@ class Live:
         self.stale_after = stale_after
         self.closed = False
         self.starting = False  # READY is withheld, although getters may use the cache file; see _start.py
+        self.settled = False  # the flags of the most current server that the client can find were received
         self.warnings: dict[tuple[str, ...], Event] = {}  # by cause and flags, the oldest first
         self._warnings_since = time.monotonic()
         self.watchers: set[Callable[[], object]] = set()

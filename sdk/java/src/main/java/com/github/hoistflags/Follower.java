@@ -5,44 +5,28 @@ import java.io.IOException;
 import java.util.ArrayList;
 import java.util.Collections;
 import java.util.HashMap;
+import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
+import java.util.Set;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.Semaphore;
 import java.util.concurrent.ThreadLocalRandom;
 import java.util.concurrent.TimeUnit;
 
-/** Keeps one stream open, fails over between servers, and passes frames to the replica. */
+/** Serves one stream after another, and passes their frames to the replica. */
 final class Follower {
-  /**
-   * A connection without a frame for this long is dead. A half-open one could otherwise last for
-   * hours.
-   */
-  private static final int SILENCE_MS = 15_000;
-
-  /**
-   * The limit before the first progress mark, so that a dead host or a buffering proxy cannot
-   * exhaust the start.
-   */
-  private static final int FIRST_MARK_MS = 5000;
-
-  private static final int FIRST_PAUSE_MS = 500;
-  private static final int LONGEST_PAUSE_MS = 30_000;
-
-  /** Most outages are short, and a client misses kills while it waits. */
-  private static final int LONGEST_EARLY_PAUSE_MS = 5000;
-
-  /** The part of an outage to which that limit applies. */
-  private static final int EARLY_OUTAGE_MS = 60_000;
-
-  /** The longest random delay before leaving an unconfirmed stream. It spreads reconnections. */
-  private static final int UNCONFIRMED_JITTER_MS = 7_000;
+  /** Lets a process that was paused read the frames that have arrived meanwhile. */
+  private static final int GRACE_MS = 100;
 
   /**
    * If a poll's first progress mark precedes its end by this much, nothing buffers the response.
    */
   private static final int UNBUFFERED_LEAD_MS = 500;
 
-  /** Completes at the first progress mark that is served. */
+  /**
+   * Completes when the replica has the flags of the most current server that the client can find.
+   */
   final CompletableFuture<Void> synced = new CompletableFuture<>();
 
   /** Completes if every address fails before that. */
@@ -59,24 +43,43 @@ final class Follower {
   /** Null if reporting is turned off. */
   private final StatusReporter status;
 
-  private volatile int turn;
+  private final LateAttempts lateAttempts = new LateAttempts();
+
+  /** Interrupts the waits of a client without a stream. */
+  private final Semaphore wake = new Semaphore(0);
+
+  private volatile Server current;
 
   // Only the stream's thread uses these.
+
+  /** For each address that has failed during the start, whether it refused the connection. */
+  private final Map<Server, Boolean> refused = new HashMap<>();
+
+  /** The number of failed streams since a frame was served. */
   private int failures;
-  private int refusals;
+
   private boolean polling;
   private int bufferedPolls;
 
   // The remaining fields are guarded by this.
 
-  /** The pending calls of waitCurrent, each with whether it preceded the open stream. */
-  private final Map<CompletableFuture<Boolean>, Boolean> waiting = new HashMap<>();
+  /** The pending calls of waitCurrent, each with its number. */
+  private final Map<CompletableFuture<Boolean>, Long> waiting = new HashMap<>();
+
+  /** The number of those calls so far. */
+  private long requests;
+
+  /** The number of those calls that preceded the newest stream. */
+  private long covered;
 
   /**
-   * The open stream, once it has delivered a progress mark. Others are not interrupted, so frequent
-   * calls cannot starve them.
+   * The served stream, once it has delivered a progress mark. Others are not interrupted, so
+   * frequent calls cannot starve them.
    */
-  private Exchange established;
+  private Subscription established;
+
+  /** The stream that has replaced the served one, until it is served itself. */
+  private Subscription successor;
 
   private boolean superseded;
   private boolean stopped;
@@ -92,58 +95,76 @@ final class Follower {
     this.events = events;
     this.workers = workers;
     this.status = status;
-    turn = ThreadLocalRandom.current().nextInt(servers.size()); // Spreads clients over the cluster.
+    // Spreads clients over the cluster.
+    current = servers.get(ThreadLocalRandom.current().nextInt(servers.size()));
   }
 
   /** Returns the current or most recent server. */
   Server server() {
-    return servers.get(turn);
+    return current;
   }
 
   /** Returns all servers, starting with the current one. */
   List<Server> failoverOrder() {
     List<Server> order = new ArrayList<>(servers);
-    Collections.rotate(order, -turn);
+    Collections.rotate(order, -servers.indexOf(current));
     return order;
   }
 
   /** Follows servers until the thread is interrupted. */
   void run() throws InterruptedException {
+    Server first = current;
     while (!Thread.interrupted()) {
-      boolean stay = polling;
-      double pauseMs;
-      try {
-        pauseMs = follow();
+      Subscription stream = hasSuccessor() ? takeSuccessor() : new Connecting(first).run();
+      if (stream == null) {
+        return;
+      }
+      double pauseMs = 0;
+      Throwable failure = null;
+      try (stream) {
+        pauseMs = serve(stream);
       } catch (IOException | RuntimeException | Error e) {
+        failure = e;
+      }
+      if (hasSuccessor()) {
+        continue;
+      }
+      markSynced();
+      first = stream.server;
+      if (failure != null) {
         if (wasSuperseded()) {
           continue;
         }
-        stay = false;
-        pauseMs = recordFailure(e);
+        recordFailure(stream, failure);
+        pauseMs = failurePauseMs();
       }
-      pause(pauseMs);
-      if (!stay || replica.ageMs() > SILENCE_MS) {
-        turn = (turn + 1) % servers.size();
+      // A poll ends without a reason to leave its server.
+      if (failure != null || !stream.poll || stream.lateness.hasOldMark()) {
+        first = serverAfter(first, 1);
+      }
+      wake.drainPermits();
+      if (!needsNewStream()) {
+        wake.tryAcquire(Clock.nanos(pauseMs), TimeUnit.NANOSECONDS);
       }
     }
   }
 
   /** Opens a new stream, and reports whether it showed in time that the replica is current. */
   boolean waitCurrent(double timeoutMs) throws InterruptedException {
-    CompletableFuture<Boolean> current = new CompletableFuture<>();
+    CompletableFuture<Boolean> confirmed = new CompletableFuture<>();
     synchronized (this) {
       if (stopped) {
         return false;
       }
-      waiting.put(current, false);
+      waiting.put(confirmed, ++requests);
       supersede();
-      notifyAll();
+      wake.release();
     }
     try {
-      return Clock.await(current, timeoutMs) && current.join();
+      return Clock.await(confirmed, timeoutMs) && confirmed.join();
     } finally {
       synchronized (this) {
-        waiting.remove(current);
+        waiting.remove(confirmed);
       }
     }
   }
@@ -151,77 +172,107 @@ final class Follower {
   /** Fails the pending and future calls of waitCurrent. */
   synchronized void stop() {
     stopped = true;
-    waiting.keySet().forEach(current -> current.complete(false));
+    waiting.keySet().forEach(confirmed -> confirmed.complete(false));
+    if (successor != null) {
+      successor.close();
+    }
+  }
+
+  private Server serverAfter(Server server, int steps) {
+    return servers.get((servers.indexOf(server) + steps) % servers.size());
+  }
+
+  /** Opens a stream that continues from the served state. */
+  private Subscription subscribe(Server server, boolean poll, int timeoutMs) {
+    long calls;
+    synchronized (this) {
+      calls = covered = requests;
+    }
+    return new Subscription(
+        server, request(replica.resumableEpoch(), poll), poll, calls, timeoutMs);
   }
 
   /**
-   * Reads one stream until the server or the client ends it on purpose, and returns the delay
-   * before the next.
+   * Applies the frames of a stream until a go-away, and returns the delay before the next stream.
    */
-  private double follow() throws IOException, InterruptedException {
-    prepareStream();
+  private double serve(Subscription stream) throws IOException, InterruptedException {
+    prepareStream(stream);
+    // The frames may overlap with changes that were served since the request.
     Assembly assembly = replica.begin();
-    boolean poll = polling;
-    boolean lastResort = poll && replica.error != null && failures >= servers.size() - 1;
-    int timeoutMs = lastResort ? SILENCE_MS : FIRST_MARK_MS;
-    double began = Clock.now();
-    double jitter = Clock.jitter(UNCONFIRMED_JITTER_MS);
-    double firstMarkAt = Double.POSITIVE_INFINITY;
-    try (Exchange stream = server().follow(request(assembly.copy.epoch(), poll));
-        ReadAhead frames =
-            new ReadAhead(
-                () -> Frame.decode(stream.readMessage(Double.POSITIVE_INFINITY)),
-                replica,
-                workers)) {
+    boolean supervised = false;
+    try (ReadAhead frames = new ReadAhead(stream::next, replica, workers)) {
       while (true) {
-        ReadAhead.Arrival arrival = frames.next(Clock.now() + timeoutMs);
+        ReadAhead.Arrival arrival = frames.next();
         Frame frame = arrival.frame();
-        double now = arrival.at();
         if (frame instanceof Frame.GoAway away) {
-          if (poll) {
-            finishPoll(now - firstMarkAt);
+          if (stream.poll) {
+            finishPoll(Clock.now() - stream.firstMarkAt);
           }
-          return Clock.jitter(Math.min(LONGEST_PAUSE_MS, Math.max(1, away.retryWithinMs())));
+          return Clock.jitter(Math.min(Backoff.LONGEST_MS, Math.max(1, away.retryWithinMs())));
         }
-        boolean mark = frame instanceof Frame.Progress;
-        firstMarkAt = mark ? Math.min(firstMarkAt, now) : firstMarkAt;
-        timeoutMs = poll || mark ? SILENCE_MS : timeoutMs;
         if (status != null) {
           status.negotiate(frame);
         }
-        boolean served =
-            replica.take(
-                assembly, frame, poll ? began : now); // A poll may have waited in a buffer.
+        boolean served = replica.take(assembly, frame, arrival.sentAt());
         frames.applied(served);
         if (status != null) {
           status.observe(frame, served);
         }
-        if (served) {
-          failures = 0;
-          if (mark) {
-            confirm(stream);
+        failures = served ? 0 : failures;
+        if (frame instanceof Frame.Progress mark) {
+          if (served) {
+            confirm(stream, mark);
+          }
+          if (!supervised) { // From now on, the stream cannot change the history.
+            supervised = true;
+            workers.keepRunning(() -> supervise(stream));
           }
         }
-        // The server responds but has long been without a leader. A new connection may
-        // reach another server, also behind the same address.
-        if (mark
-            && now - began > LONGEST_PAUSE_MS + jitter
-            && replica.ageMs() > SILENCE_MS + jitter) {
-          return Clock.jitter(FIRST_PAUSE_MS);
-        }
       }
-    } catch (Exchange.Timeout e) {
-      boolean marked = Double.isFinite(firstMarkAt);
-      polling |= !marked;
-      throw new IOException(
-          "no data received for "
-              + timeoutMs / 1000
-              + " s"
-              + (marked
-                  ? ""
-                  : "; the server is unreachable, or a proxy may be buffering the stream"),
-          e);
     }
+  }
+
+  /**
+   * Searches for a successor whenever a stream is late, and aborts the stream once there is one.
+   */
+  private void supervise(Subscription stream) throws InterruptedException {
+    Lateness lateness = stream.lateness;
+    for (lateness.changed.drainPermits(); !stream.closed; lateness.changed.drainPermits()) {
+      double remainingMs = lateness.remainingMs();
+      if (remainingMs > 0) {
+        lateness.changed.tryAcquire(Clock.nanos(remainingMs), TimeUnit.NANOSECONDS);
+        continue;
+      }
+      Thread.sleep(GRACE_MS);
+      Subscription winner = new Replacing(stream).run();
+      if (winner != null) {
+        handOver(stream, winner);
+        return;
+      }
+    }
+  }
+
+  /**
+   * The stream's thread closes a stream before it looks for a successor, so it finds every one that
+   * is accepted here.
+   */
+  private synchronized void handOver(Subscription late, Subscription winner) {
+    if (late.closed || stopped) {
+      winner.close();
+    } else {
+      successor = winner;
+      late.abort();
+    }
+  }
+
+  private synchronized boolean hasSuccessor() {
+    return successor != null;
+  }
+
+  private synchronized Subscription takeSuccessor() {
+    Subscription stream = successor;
+    successor = null;
+    return stream;
   }
 
   /** Encodes a FollowRequest. An empty epoch requests a snapshot. */
@@ -251,49 +302,66 @@ final class Follower {
     }
   }
 
-  /**
-   * Reports an outage once, and again only for a rejection that needs an operator. Returns the
-   * backoff.
-   */
-  private double recordFailure(Throwable cause) {
-    String message = "subscription to " + server().address + " failed: " + Server.describe(cause);
+  /** Handles the failure of a stream while no other stream is served. */
+  private void recordFailure(Subscription stream, Throwable cause) {
+    polling |= stream.timedOut && Double.isInfinite(stream.firstMarkAt);
+    String message =
+        "subscription to " + stream.server.address + " failed: " + Server.describe(cause);
     replica.reportFailure(ServerError.permanentCode(cause), new HoistException(message, cause));
-    int limitMs = replica.outageMs() < EARLY_OUTAGE_MS ? LONGEST_EARLY_PAUSE_MS : LONGEST_PAUSE_MS;
-    double pauseMs =
-        Clock.jitter(Math.min(limitMs, Math.scalb((double) FIRST_PAUSE_MS, failures++)));
-    if (replica.synced || failures > servers.size()) {
-      return pauseMs;
+    failures++;
+    if (replica.synced) {
+      return;
     }
-    refusals += Server.refused(cause) ? 1 : 0;
-    if (failures < servers.size()) {
-      return replica.isStarting() ? 0 : pauseMs; // Tries every address before the cache wait ends.
+    refused.put(stream.server, Server.refused(cause));
+    if (refused.size() == servers.size()) {
+      allFailed.complete(null);
+      if (!refused.containsValue(false)) {
+        allRefused.complete(null);
+      }
     }
-    allFailed.complete(null);
-    if (refusals >= servers.size()) {
-      allRefused.complete(null);
-    }
-    return pauseMs;
   }
 
-  private synchronized void prepareStream() {
+  /**
+   * Returns the backoff of a client without a stream. It grows once every address could have
+   * failed.
+   */
+  private double failurePauseMs() {
+    return Backoff.delayMs(Math.max(0, failures - servers.size()), replica.outageMs());
+  }
+
+  /**
+   * Lets the start complete, if a mark was served. An old mark alone does not do that, because a
+   * short-lived process would miss the kills that another server has. It takes the end of its
+   * stream, or a search that has tried every address.
+   */
+  private void markSynced() {
+    if (replica.synced) {
+      synced.complete(null);
+    }
+  }
+
+  private synchronized void prepareStream(Subscription stream) {
+    current = stream.server;
     established = null;
     superseded = false;
-    waiting.replaceAll((current, covered) -> true);
     if (status != null) {
       status.begin();
     }
   }
 
   /** Handles a progress mark that was served. */
-  private synchronized void confirm(Exchange stream) {
-    synced.complete(null);
+  private synchronized void confirm(Subscription stream, Frame.Progress mark) {
+    lateAttempts.recordMark(mark);
+    if (mark.leadMs() > 0) {
+      markSynced();
+    }
     established = stream;
     waiting.forEach(
-        (current, covered) -> {
-          if (!covered) {
+        (confirmed, request) -> {
+          if (request > stream.covered) {
             supersede();
           } else if (!replica.stale()) {
-            current.complete(true);
+            confirmed.complete(true);
           }
         });
   }
@@ -309,11 +377,129 @@ final class Follower {
     return superseded || stopped;
   }
 
-  /** Sleeps, unless a call of waitCurrent needs a new stream. */
-  private synchronized void pause(double pauseMs) throws InterruptedException {
-    double end = Clock.now() + pauseMs;
-    while (Clock.now() < end && !waiting.containsValue(false)) {
-      TimeUnit.NANOSECONDS.timedWait(this, Clock.nanos(end - Clock.now()));
+  private synchronized boolean isStopped() {
+    return stopped;
+  }
+
+  /** Reports whether a call of waitCurrent has followed the newest stream. */
+  private synchronized boolean needsNewStream() {
+    return requests > covered;
+  }
+
+  /** The search of a client without a stream. The first attempt to deliver a frame wins. */
+  private final class Connecting extends Search {
+    private Server next;
+
+    Connecting(Server first) {
+      super(workers, wake);
+      next = first;
+    }
+
+    @Override
+    boolean isOver() {
+      return isStopped();
+    }
+
+    @Override
+    double pauseMs() {
+      return opened < servers.size() ? 0 : failurePauseMs();
+    }
+
+    @Override
+    boolean isHurried() {
+      return needsNewStream();
+    }
+
+    @Override
+    Subscription open() {
+      if (pending.size() == servers.size()) {
+        return null;
+      }
+      while (pending.stream().anyMatch(attempt -> attempt.server == next)) {
+        next = serverAfter(next, 1);
+      }
+      current = next;
+      next = serverAfter(next, 1);
+      return subscribe(
+          current,
+          polling,
+          polling && failures > 0 ? Subscription.SILENCE_MS : Subscription.FIRST_MARK_MS);
+    }
+
+    @Override
+    Frame read(Subscription attempt) throws IOException, InterruptedException {
+      return attempt.readAhead();
+    }
+
+    @Override
+    boolean decide(Result result) {
+      if (result.failure() != null) {
+        recordFailure(result.attempt(), result.failure());
+      }
+      return result.failure() == null;
+    }
+  }
+
+  /** The search for the successor of a late stream. The first attempt with a better mark wins. */
+  private final class Replacing extends Search {
+    private final Subscription late;
+    private final Set<Server> tried = new HashSet<>();
+
+    Replacing(Subscription late) {
+      super(workers, late.lateness.changed);
+      this.late = late;
+    }
+
+    @Override
+    boolean isOver() {
+      return late.closed || late.lateness.remainingMs() > 0;
+    }
+
+    @Override
+    double pauseMs() {
+      return lateAttempts.pauseMs(servers.size(), !synced.isDone());
+    }
+
+    /**
+     * While its server responds, a slow attempt points to an overload, which more attempts would
+     * worsen.
+     */
+    @Override
+    boolean mayHedge() {
+      return late.lateness.isSilent();
+    }
+
+    @Override
+    Subscription open() {
+      if (pending.stream().anyMatch(Subscription::hasUnread)) {
+        return null; // It is receiving a snapshot or a large change.
+      }
+      lateAttempts.recordAttempt();
+      return subscribe(serverAfter(late.server, opened + 1), false, Subscription.FIRST_MARK_MS);
+    }
+
+    @Override
+    Frame read(Subscription attempt) throws IOException, InterruptedException {
+      while (true) {
+        if (attempt.readAhead() instanceof Frame.Progress mark) {
+          return mark;
+        }
+      }
+    }
+
+    @Override
+    boolean decide(Result result) {
+      if (result.frame() instanceof Frame.Progress mark) {
+        if (late.lateness.yieldsTo(mark)) {
+          return true;
+        }
+        lateAttempts.recordMark(mark);
+      }
+      tried.add(result.attempt().server);
+      if (tried.size() == servers.size()) {
+        markSynced();
+      }
+      return false;
     }
   }
 }

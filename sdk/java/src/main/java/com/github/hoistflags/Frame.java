@@ -25,8 +25,28 @@ interface Frame {
       List<MemberEdit> edits)
       implements Frame {}
 
-  record Progress(String epoch, long revision, long ageMs, boolean acceptsContexts)
-      implements Frame {}
+  record Progress(
+      String epoch,
+      long revision,
+      long ageMs,
+      boolean acceptsContexts,
+      long lateAfterMs,
+      long retryWithinMs)
+      implements Frame {
+    private static final long DEFAULT_LATE_AFTER_MS = 10_000;
+
+    public Progress {
+      lateAfterMs = lateAfterMs == 0 ? DEFAULT_LATE_AFTER_MS : lateAfterMs;
+    }
+
+    /**
+     * Returns the time from the mark's arrival until its stream is late. It is not positive for an
+     * old mark.
+     */
+    long leadMs() {
+      return lateAfterMs - ageMs;
+    }
+  }
 
   record GoAway(long retryWithinMs) implements Frame {}
 
@@ -70,7 +90,7 @@ interface Frame {
                       edit.text(1), edit.number(2), edit.texts(3), edit.texts(4), edit.number(5))));
     } else if (response.hasMessage(3)) {
       Wire.Message m = response.message(3);
-      return new Progress(m.text(1), m.number(2), m.number(3), m.bool(5));
+      return new Progress(m.text(1), m.number(2), m.number(3), m.bool(5), m.number(7), m.number(8));
     } else if (response.hasMessage(4)) {
       return new GoAway(response.message(4).number(2));
     } else if (response.hasMessage(5)) {

@@ -173,7 +173,7 @@ public final class Options {
      */
     public Builder staleAfter(Duration staleAfter) {
       this.staleAfter =
-          atLeast("staleAfter", staleAfter, 5); // Servers send a progress mark every 2 s.
+          atLeast("staleAfter", staleAfter, 5); // Servers send a progress mark every second.
       return this;
     }
 

@@ -4,7 +4,6 @@ import java.io.IOException;
 import java.util.concurrent.ArrayBlockingQueue;
 import java.util.concurrent.BlockingQueue;
 import java.util.concurrent.Future;
-import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicInteger;
 
 /**
@@ -14,12 +13,12 @@ import java.util.concurrent.atomic.AtomicInteger;
 final class ReadAhead implements AutoCloseable {
   private static final int MAX_FRAMES = 512;
 
-  /** A frame and the time of its arrival. */
-  record Arrival(Frame frame, double at) {}
+  /** A frame, and the earliest time at which the server is taken to have sent it. */
+  record Arrival(Frame frame, double sentAt) {}
 
   /** Blocks until the next frame arrives. The end of the stream is an exception. */
   interface Source {
-    Frame read() throws IOException, InterruptedException;
+    Arrival read() throws IOException, InterruptedException;
   }
 
   /** Holds arrivals, and then the Throwable that ended the stream. */
@@ -41,15 +40,13 @@ final class ReadAhead implements AutoCloseable {
   }
 
   /** Returns the next frame. Call {@link #applied} after handling it. */
-  Arrival next(double deadline) throws IOException, InterruptedException {
-    Object next = arrivals.poll(Clock.nanos(deadline - Clock.now()), TimeUnit.NANOSECONDS);
+  Arrival next() throws IOException, InterruptedException {
+    Object next = arrivals.take();
     if (next instanceof Arrival arrival) {
       resetsTaken += arrival.frame instanceof Frame.Reset ? 1 : 0;
       return arrival;
-    } else if (next instanceof Throwable failure) {
-      throw failure instanceof IOException io ? io : new IOException(failure);
     }
-    throw new Exchange.Timeout();
+    throw next instanceof IOException io ? io : new IOException((Throwable) next);
   }
 
   /** Records that a frame was handled, and whether its result is served. */
@@ -70,8 +67,8 @@ final class ReadAhead implements AutoCloseable {
     KillFinder finder = null; // Set until the last part of a searched difference has arrived.
     try {
       while (true) {
-        Frame frame = source.read();
-        Arrival arrival = new Arrival(frame, Clock.now());
+        Arrival arrival = source.read();
+        Frame frame = arrival.frame;
         boolean waits = pending.getAndIncrement() > 0;
         if (frame instanceof Frame.Reset) {
           resets.incrementAndGet();

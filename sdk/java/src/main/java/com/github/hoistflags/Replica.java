@@ -87,7 +87,6 @@ final class Replica {
   Replica(Events events, Options options) {
     this.events = events;
     staleAfterMs = options.staleAfterMs;
-    starting = options.cacheFile != null;
   }
 
   double ageMs() {
@@ -104,6 +103,11 @@ final class Replica {
     serve(next, Clock.now() - ageMs, error);
   }
 
+  /** Withholds READY and STALE until {@link #completeStart}. */
+  synchronized void beginStart() {
+    starting = true;
+  }
+
   synchronized boolean isStarting() {
     return starting;
   }
@@ -114,6 +118,11 @@ final class Replica {
       starting = false;
       announceAge();
     }
+  }
+
+  /** Returns the epoch to request for a new stream, which is empty if it needs a snapshot. */
+  synchronized String resumableEpoch() {
+    return resumable ? copy.epoch() : "";
   }
 
   /** Returns the assembly for a new stream. */

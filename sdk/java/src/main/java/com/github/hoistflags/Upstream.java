@@ -67,7 +67,11 @@ final class Upstream implements Backend {
     requests = counter == null ? null : new RequestReporter(replica, status, this::server, events);
     tracker = new Tracker(replica, events, this::server, options);
     cache = options.cacheFile == null ? null : new CacheFile(options, replica, events);
+    replica.beginStart();
     restored = cache != null && cache.restore();
+    if (cache == null) {
+      follower.synced.thenRun(replica::completeStart);
+    }
 
     workers.keepRunning(follower::run);
     workers.keepRunning(replica::watchAge);

@@ -49,7 +49,7 @@ class ReadAheadTest {
     Replica replica = new Replica(events, Options.builder().addr("127.0.0.1:1").build());
     Assembly assembly = replica.begin();
     replica.take(assembly, snapshot(5), Clock.now());
-    replica.take(assembly, new Frame.Progress("e", 5, 0, false), Clock.now());
+    replica.take(assembly, new Frame.Progress("e", 5, 0, false, 0, 0), Clock.now());
     List<Frame> all = new ArrayList<>(List.of(change(5, 6, flag("checkout", ON, 6))));
     all.addAll(List.of(behind));
     Iterator<Frame> remaining = all.iterator();
@@ -57,7 +57,7 @@ class ReadAheadTest {
     ReadAhead.Source source =
         () -> {
           if (remaining.hasNext()) {
-            return remaining.next();
+            return new ReadAhead.Arrival(remaining.next(), Clock.now());
           }
           arrived.countDown();
           throw new IOException("ended");
@@ -67,14 +67,11 @@ class ReadAheadTest {
       arrived.await();
       List<String> states = new ArrayList<>(List.of(state(replica)));
       for (int i = 0; i < all.size(); i++) {
-        ReadAhead.Arrival arrival = frames.next(Double.POSITIVE_INFINITY);
-        frames.applied(replica.take(assembly, arrival.frame(), arrival.at()));
+        ReadAhead.Arrival arrival = frames.next();
+        frames.applied(replica.take(assembly, arrival.frame(), arrival.sentAt()));
         states.add(state(replica));
       }
-      assertEquals(
-          "ended",
-          assertThrows(IOException.class, () -> frames.next(Double.POSITIVE_INFINITY))
-              .getMessage());
+      assertEquals("ended", assertThrows(IOException.class, () -> frames.next()).getMessage());
       return String.join(" ", states);
     } finally {
       workers.stop();

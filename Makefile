@@ -466,8 +466,8 @@ bench-pauses: build ## Measure what a large write costs applications: LANGUAGES=
 
 .PHONY: bench-kills
 bench-kills: TEST = $(PLAIN_TEST)
-bench-kills: RUN = ^TestLoadBalancer_
-bench-kills: build $(contract_packages) ## Cut off and freeze servers behind HAProxy, and fail if a kill reaches the SDKs too late
+bench-kills: RUN = ^Test(SlowestKill|LoadBalancer)_
+bench-kills: build $(contract_packages) ## Time a kill from a server's fault to the slowest subscriber: RUN=SlowestKill_SDKs/leader_frozen for a part
 	HOIST_LOAD_BALANCER=1 $(CONTRACT) -v -timeout 1h
 
 .PHONY: bench-overload

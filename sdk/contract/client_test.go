@@ -33,8 +33,9 @@ type serviceMessage struct {
 	Accepted bool
 	Result   json.RawMessage
 
-	Event string
-	Flags []string
+	Event      string
+	Flags      []string
+	receivedAt time.Time // only of an event
 }
 
 // client is a running test service.
@@ -108,6 +109,7 @@ func (c *client) readMessages(stdout io.Reader) {
 			c.responses <- m
 			continue
 		}
+		m.receivedAt = time.Now()
 		c.mu.Lock()
 		c.events = append(c.events, m)
 		c.mu.Unlock()

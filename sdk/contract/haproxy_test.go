@@ -114,8 +114,10 @@ func startLoadBalancer(t *testing.T, config, mode string, servers []string) *hap
 
 // The faults of a server.
 const (
-	cutOff = "cut off"
-	frozen = "frozen"
+	cutOff     = "cut off"
+	frozen     = "frozen"
+	crashed    = "crashed"
+	terminated = "terminated"
 )
 
 // balancedCluster is the servers node-1 to node-3 behind one load balancer for each mode. Faults affect node-1.
@@ -183,14 +185,15 @@ func (c *balancedCluster) openGates(leader string) {
 }
 
 func (c *balancedCluster) injectFault(fault string) {
-	if fault == frozen {
-		require.NoError(c.t, c.servers[0].process.Process.Signal(syscall.SIGSTOP))
-	} else {
+	if fault == cutOff {
 		c.link.kill()
+		return
 	}
+	signal := map[string]syscall.Signal{frozen: syscall.SIGSTOP, crashed: syscall.SIGKILL, terminated: syscall.SIGTERM}[fault]
+	require.NoError(c.t, c.servers[0].process.Process.Signal(signal))
 }
 
-// reset ends the fault and closes the gates, so that the subscribers return to node-1.
+// reset ends the fault frozen or cutOff, and closes the gates, so that the subscribers return to node-1.
 func (c *balancedCluster) reset(fault string) {
 	if fault == frozen {
 		require.NoError(c.t, c.servers[0].process.Process.Signal(syscall.SIGCONT))

@@ -60,6 +60,10 @@ func addProgressAgeMs(ms int64) func(*frame) []*frame {
 
 const hourMs = 3_600_000
 
+// neverLateMs is the late_after_ms of the marks that a proxy forwards, so that a busy machine causes no streams that a test does not
+// expect. editFrame can lower it.
+const neverLateMs = 24 * hourMs
+
 var upstreamTransport = &http.Transport{DisableCompression: true, MaxIdleConnsPerHost: 64}
 
 // faultProxy is a reverse proxy for the Connect protocol, in both encodings. It records the messages that pass, and injects faults.
@@ -73,6 +77,7 @@ type faultProxy struct {
 	mu          sync.Mutex
 	connections []*proxyConn
 	messages    []proto.Message // requests as the client sent them; responses and frames as the server sent them
+	streamEnded []bool          // for each forwarded stream, in the order of their requests
 }
 
 func newFaultProxy(t *testing.T, target string) *faultProxy {
@@ -156,6 +161,26 @@ func (p *faultProxy) waitForStreamRequestAtIndex(n int) *hoistv1.FollowRequest {
 	return p.streamRequests()[n]
 }
 
+// trackStream records a forwarded stream, and returns the function that records its end.
+func (p *faultProxy) trackStream() (end func()) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	index := len(p.streamEnded)
+	p.streamEnded = append(p.streamEnded, false)
+	return func() {
+		p.mu.Lock()
+		defer p.mu.Unlock()
+		p.streamEnded[index] = true
+	}
+}
+
+// hasFirstStreamEnded reports whether the first stream that the proxy forwarded has ended.
+func (p *faultProxy) hasFirstStreamEnded() bool {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	return p.streamEnded[0]
+}
+
 func (p *faultProxy) record(m proto.Message) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -234,6 +259,7 @@ func (p *faultProxy) forwardCall(w http.ResponseWriter, r *http.Request, body []
 
 func (p *faultProxy) forwardStream(w http.ResponseWriter, r *http.Request, f *faults, request *hoistv1.FollowRequest) {
 	codec := codecOf(r)
+	defer p.trackStream()()
 	if f.editRequest != nil {
 		f.editRequest(request)
 	}
@@ -261,6 +287,10 @@ func (p *faultProxy) forwardStream(w http.ResponseWriter, r *http.Request, f *fa
 			return
 		}
 		p.record(received)
+		if mark := received.GetProgress(); mark != nil {
+			mark.LateAfterMs = neverLateMs
+			body = codec.marshal(received)
+		}
 		if edit := p.faults.Load().editFrame; edit != nil {
 			pending = append(pending, codec.encodeFrames(edit(received))...)
 		} else {

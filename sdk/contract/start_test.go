@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"net/http"
 	"os"
+	"sync/atomic"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -51,19 +52,59 @@ func TestStart_AddressIsNotHoist(t *testing.T) {
 	})
 }
 
+// startWithFaultAtFirstAddress starts a client with two addresses and a cache file that lacks a kill. The SDK chooses its first address at
+// random, so the fault is injected into the proxy that gets the first request, and applies to that request.
+func (s *scenario) startWithFaultAtFirstAddress(inject func(first *faultProxy)) *client {
+	file := s.cacheFileFromEarlierClient()
+	s.killFlag("payments")
+	var chosen atomic.Bool
+	proxies := []*faultProxy{newFaultProxy(s.T, s.server.url()), newFaultProxy(s.T, s.server.url())}
+	for _, p := range proxies {
+		p.injectFaults(faults{editRequest: func(*hoistv1.FollowRequest) {
+			if !chosen.Swap(true) {
+				inject(p)
+			}
+		}})
+	}
+	return s.startReadyClient(object{
+		"addr": proxies[0].url() + "," + proxies[1].url(), "cacheFile": file, "cacheWaitMs": waitTimeout.Milliseconds(),
+	})
+}
+
+// A client that waited for the first address to time out would log that.
 func TestStart_SkipsHangingAddress(t *testing.T) {
 	forEachInProcessSDK(t, func(s *scenario) {
-		// The SDK chooses the first address at random, so both hang until it has chosen.
-		proxies := []*faultProxy{s.proxy, newFaultProxy(s.T, s.server.url())}
-		for _, p := range proxies {
-			p.injectFaults(faults{respond: neverRespond})
+		c := s.startWithFaultAtFirstAddress(func(*faultProxy) { <-s.Context().Done() })
+		c.requireVariant("payments", "off")
+		require.Empty(s, c.exitAndGrepLog(""))
+	})
+}
+
+func TestStart_SkipsServerThatIsCutOff(t *testing.T) {
+	forEachInProcessSDK(t, func(s *scenario) {
+		c := s.startWithFaultAtFirstAddress(func(first *faultProxy) { first.faults.Store(&faults{editFrame: cutOffFromCluster}) })
+		c.requireVariant("payments", "off")
+	})
+}
+
+func TestStart_AcceptsOldFlagsIfNoServerIsCurrent(t *testing.T) {
+	forEachInProcessSDK(t, func(s *scenario) {
+		other := newFaultProxy(s.T, s.server.url())
+		for _, p := range []*faultProxy{s.proxy, other} {
+			p.injectFaults(faults{editFrame: withoutQuorum()})
 		}
-		c := s.startClient(object{"addr": proxies[0].url() + "," + proxies[1].url()})
-		waitFor(s, "a stream", func() bool { return len(proxies[0].streamRequests())+len(proxies[1].streamRequests()) > 0 })
-		require.Equal(s, "PROVIDER_NOT_READY", c.evaluateBooleanForAnn("checkout").ErrorCode, "an evaluation does not wait for the network")
-		proxies[min(1, len(proxies[0].streamRequests()))].clearFaults()
-		require.Empty(s, c.waitForReady().Error)
-		c.requireVariant("checkout", "on")
+		s.startReadyClient(object{"addr": s.proxy.url() + "," + other.url()}).requireVariant("payments", "on")
+		require.NotEmpty(s, s.proxy.streamRequests())
+		require.NotEmpty(s, other.streamRequests())
+	})
+}
+
+func TestStart_EvaluationDoesNotWaitForServer(t *testing.T) {
+	forEachInProcessSDK(t, func(s *scenario) {
+		s.proxy.injectFaults(faults{respond: neverRespond})
+		c := s.startClient(nil)
+		s.proxy.waitForStreamRequestAtIndex(0)
+		require.Equal(s, "PROVIDER_NOT_READY", c.evaluateBooleanForAnn("checkout").ErrorCode)
 	})
 }
 

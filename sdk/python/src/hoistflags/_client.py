@@ -8,8 +8,8 @@ import ssl
 import sys
 import threading
 import time
-from collections.abc import AsyncGenerator, Callable, Iterable
-from contextlib import AbstractContextManager, aclosing, nullcontext, suppress
+from collections.abc import AsyncGenerator, Callable, Iterable, Iterator
+from contextlib import AbstractContextManager, aclosing, contextmanager, nullcontext, suppress
 from dataclasses import dataclass, replace
 from functools import partial, update_wrapper
 from typing import TYPE_CHECKING, Any
@@ -182,6 +182,7 @@ class Client(Getters):
             live.restore(read_offline_file(offline_file, environment))
             self._setup(live, None, when_stale, hooks)
             return
+        _uwsgi.require_threads()
         headers = {"Authorization": token and f"Bearer {token}", "X-Tenant-ID": tenant, "X-Hoist-Environment": environment}
         servers = [Server(address, {name: text for name, text in headers.items() if text}, tls) for address in _addresses(addr)]
         cache = Cache(live, cache_file, tenant, environment, token) if cache_file else None
@@ -198,6 +199,7 @@ class Client(Getters):
         self._session: Session | None = None
         self._record: ProcessRecord | None = None  # set in a forked child
         self._counts_requests = False
+        self._resuming = threading.RLock()
         self._subscriptions: set[Subscription] = set()
         # Sentry assigns to __call__ of each Starlette middleware, which a bound method does not allow.
         self.asgi_middleware = update_wrapper(partial(self.asgi_middleware), self.asgi_middleware)  # type: ignore[method-assign]
@@ -220,7 +222,8 @@ class Client(Getters):
 
     def wait_ready(self, timeout: float = 10) -> None:
         """Wait for a server's flags, or fall back to the cache file; see cache_wait. After NotReadyError the client keeps trying."""
-        self._live.wait(lambda: self.status.ready or self._live.closed, timeout)
+        with self._subscribed(needed=not self.status.ready):
+            self._live.wait(lambda: self.status.ready or self._live.closed, timeout)
         self._must_be_ready()
 
     async def ready(self, timeout: float = 10) -> None:
@@ -232,6 +235,9 @@ class Client(Getters):
                     if self.status.ready:
                         return
 
+        if self._parked:  # the master must not fork in the meantime, so it blocks
+            self.wait_ready(timeout)
+            return
         with suppress(asyncio.TimeoutError):
             await asyncio.wait_for(arrival(), timeout)
         self._must_be_ready()
@@ -254,6 +260,10 @@ class Client(Getters):
             if error := self._live.state.error:
                 raise NotReadyError(f"flags are not current: {error}")
             return
+        with self._subscribed(needed=True):
+            self._await_current(timeout)
+
+    def _await_current(self, timeout: float) -> None:
         live, threads = self._live, self._threads
         request = threads.follower.request_confirmation() if threads else math.inf
 
@@ -267,7 +277,10 @@ class Client(Getters):
 
     async def current(self, timeout: float = 10) -> None:
         """Like wait_current, for asyncio."""
-        await asyncio.to_thread(self.wait_current, timeout)
+        if self._parked:
+            self.wait_current(timeout)
+        else:
+            await asyncio.to_thread(self.wait_current, timeout)
 
     def subscribe(self, listener: Callable[[Event], object]) -> Callable[[], None]:
         """Call listener with every event, in a dedicated thread, and return a function that unsubscribes it.
@@ -278,7 +291,7 @@ class Client(Getters):
             raise ValueError("listener must be a function that is not async; in a coroutine, write: async for event in flags.events()")
         subscription = Subscription(self._live, listener)
         self._subscriptions.add(subscription)
-        if not self._live.closed:
+        if not self._live.closed and (self in _running or not self._parked):
             subscription.start()
 
         def unsubscribe() -> None:
@@ -308,8 +321,9 @@ class Client(Getters):
     def _track(self, event: str, context: Context, value: float) -> None:
         if not self._source:  # offline
             return
+        self._resume()
         if not (reporter := self._reporter):
-            raise ValueError("the client is closed")
+            raise ValueError("uWSGI's master sends no reports" if self._parked else "the client is closed")
         reporter.track(event, context, value)
 
     def wsgi_middleware(self, app: WSGIApp) -> WSGIApp:
@@ -367,6 +381,8 @@ class Client(Getters):
             request.exception_signalled = True
 
     def _request_counter(self) -> RequestCounter | None:
+        if self._parked:
+            self._resume()
         return reporter.requests if (reporter := self._reporter) else None
 
     def _announce_requests(self) -> None:
@@ -390,6 +406,7 @@ class Client(Getters):
     def close(self) -> None:
         """Unsubscribe, send pending events and usage, and save the cache file, within 5 s. Getters keep returning the last known flags."""
         _running.discard(self)
+        self._parked = False
         deadline = time.monotonic() + _CLOSE_WAIT
         if self._threads and self._source:
             self._source.start.await_renewal()
@@ -433,12 +450,11 @@ class Client(Getters):
     def _start(self) -> None:
         self._live.closed = self._warn_when_stale = False
         if self._source:
-            if skips_hooks := _uwsgi.forks_without_hooks():
-                self._live.warn("uwsgi", _uwsgi.WARNING)
-            if identity := self._source.identity:
-                self._session = Session(self._live, identity, self._session, self._record)
-                self._session.confirms = not skips_hooks
-            self._threads = _Threads(self._live, self._source, self._session)
+            if _uwsgi.forks_without_hooks():
+                self._parked = True
+                _uwsgi.after_fork(self._resume)
+                return
+            self._threads = self._start_threads(self._source)
             self._reporter = self._threads.reporter
             if self._counts_requests:
                 self._threads.count_requests()
@@ -448,6 +464,39 @@ class Client(Getters):
                 sys.modules["multiprocessing.util"].register_after_fork(self, _close_with_worker)  # a new worker clears its finalizers
         for subscription in self._subscriptions.copy():
             subscription.start()
+
+    def _start_threads(self, source: _Source) -> _Threads:
+        if source.identity:
+            self._session = Session(self._live, source.identity, self._session, self._record)
+        return _Threads(self._live, source, self._session)
+
+    @contextmanager
+    def _subscribed(self, *, needed: bool) -> Iterator[None]:
+        """Let a block wait for a server. uWSGI's master subscribes only that long, and leaves no thread behind."""
+        self._resume()
+        if not (needed and self._parked and self._source):
+            yield
+            return
+        earlier = set(threading.enumerate())
+        threads = self._threads = self._start_threads(self._source)
+        try:
+            yield
+        finally:
+            self._threads = None
+            threads.stop(time.monotonic() + _CLOSE_WAIT)
+            while left := [thread for thread in set(threading.enumerate()) - earlier if thread.name.startswith("hoist-")]:
+                left[0].join()
+
+    def _resume(self) -> None:
+        """Subscribe in a worker of uWSGI. The inherited flags can be days old, so wait briefly for a server."""
+        if not self._parked or _uwsgi.forks_without_hooks():
+            return
+        with self._resuming:
+            if self._parked and self not in _running:
+                self._start()
+                with suppress(NotReadyError):
+                    self._await_current(DEFAULT_CACHE_WAIT)
+                self._parked = False
 
     def _continue_in_child(self) -> None:
         """Restart in a forked child immediately. With a lazy restart, an idle worker's first evaluation could miss a kill."""

@@ -156,6 +156,10 @@ class Getters:
         self._live, self._when_stale, self._hooks = live, _WHEN_STALE[when_stale], hooks
         self._reporter: Reporter | None = None
         self._warn_when_stale = False  # set from the end of the subscription until the warning about it
+        self._parked = False  # set in uWSGI's master, and in a worker until it has subscribed
+
+    def _resume(self) -> None:
+        """Subscribe after a fork that ran no hook."""
 
     def boolean(self, key: str, default: bool, context: ContextLike | None = None) -> bool:
         """Return the value of a boolean flag, or the default."""
@@ -203,6 +207,8 @@ class Getters:
         The result reveals no rules. It records no exposures and calls no hooks, because the browser reports the flags that it reads. It
         is None if no flags have arrived, when_stale withholds them, or the context is invalid; the browser then fetches the flags itself.
         """
+        if self._parked:
+            self._resume()
         state, about = self._live.state, context_of(context)
         snapshot = state.snapshot
         self._check_closed(state)
@@ -224,6 +230,8 @@ class Getters:
         return {"flags": [_for_client(flag, result) for flag, result in results], "metadata": position}
 
     def _value(self, kind: type[K], key: str, default: T, context: ContextLike | None) -> K | T:
+        if self._parked:
+            self._resume()
         if self._hooks:
             return self._details(kind, key, default, context).value
         if type(default) is not kind or kind is dict:
@@ -233,6 +241,8 @@ class Getters:
         return value if isinstance(value, kind) else default
 
     def _details(self, kind: type[K], key: str, default: T, context: ContextLike | None) -> Details[K | T]:
+        if self._parked:
+            self._resume()
         if type(default) is not kind or kind is dict:
             self._check_default(kind, key, default)
         state, about = self._live.state, context_of(context)

@@ -10,7 +10,7 @@ from ._children import Children, ProcessRecord
 from ._connect import FAILURES, Server, ServerError, describe
 from ._evaluator import SCHEMA_VERSION
 from ._json import Fields, get, whole
-from ._live import Live, State, log
+from ._live import Live, log
 
 _MAX_UNREADABLE = 100
 _SEND_WAIT = 10.0  # seconds
@@ -37,7 +37,6 @@ class Session:
         self.accepts_contexts: bool = previous.accepts_contexts if previous else False
         self.closing = False  # every later status announces the exit
         self.crashed = False  # an exception ends the process, so it must not announce its exit
-        self.confirms = True  # False if other processes serve copies of these flags, and cannot be updated
         self.counts_requests = False
         self.idle = False  # the application has flushed while no request was running, and has begun none since
         self._live, self._sequence = live, 0
@@ -53,8 +52,6 @@ class Session:
         with self._lock:
             self._sequence += 1
             sequence, state, closing, idle = self._sequence, self._live.checked, self.closing, self.idle
-        if not self.confirms:
-            state = State()  # a client without a revision stays listed, and blocks every wait
         last = state.snapshot
         return {
             "client": self.client,

@@ -15,7 +15,7 @@ from openfeature.flag_evaluation import FlagResolutionDetails, FlagValueType, Re
 from openfeature.provider import AbstractProvider, Metadata
 from openfeature.track import TrackingEventDetails
 
-from . import Client, Context, Details, Event, NotReadyError
+from . import Client, Context, Details, Event, NotReadyError, _uwsgi
 from ._background import spawn
 
 __all__ = ["HoistProvider"]
@@ -78,7 +78,8 @@ class HoistProvider(AbstractProvider):
             if (state := self._state) and state.kind != announced:
                 self._emit(state)
 
-        spawn("provider", correct)
+        if not _uwsgi.forks_without_hooks():  # that process must have no thread, and each worker emits its own state
+            spawn("provider", correct)
 
     def _handle_event(self, event: Event) -> None:
         if event.kind in ("READY", "STALE", "ERROR"):

@@ -93,7 +93,8 @@ func replicaCheckoutVariant(r *client.Replica) string {
 	return r.Evaluate("checkout", evaluator.NewContext("u")).Variant
 }
 
-// A replica keeps a silent stream while no other one responds. After fifteen seconds it drops the connection, reports that, keeps serving and reconnects.
+// A replica keeps a silent stream while no other one responds. After fifteen seconds it drops the connection, reports that, keeps
+// serving and reconnects.
 func TestReplica_ReconnectsAfterSilentUpstream(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		n := apitest.NewNode(t)

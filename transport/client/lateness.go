@@ -11,7 +11,7 @@ import (
 
 const (
 	defaultLateAfter = 10 * time.Second // see Progress.late_after_ms
-	minRoundSize     = 3                // attempts without a backoff; one address may be a load balancer, which chooses a server for each connection
+	minRoundSize     = 3                // attempts without a backoff; one address may be a load balancer with several servers
 	settledMarks     = 10               // this many timely marks without an attempt end the backoff of lateAttempts
 )
 

@@ -30,7 +30,7 @@ export class Follower {
   /** The delay that the last failure has asked for with Retry-After. */
   #throttledMs = 0;
   /** For each address that has failed during the start, whether it refused the connection. */
-  readonly #refused = new Map<Server, boolean>();
+  readonly #connectionRefusedBy = new Map<Server, boolean>();
   readonly #lateAttempts = new LateAttempts();
   #starting = true;
   /** Whether the next request is a poll: a stream that the server ends after a second, which makes a buffering proxy deliver it. */
@@ -94,7 +94,7 @@ export class Follower {
 
   /** Whether every address has refused the connection. */
   get allRefused(): boolean {
-    return this.servers.every((server) => this.#refused.get(server));
+    return this.servers.every((server) => this.#connectionRefusedBy.get(server));
   }
 
   /** Opens a new stream, and returns whether it showed the replica to be current before the timeout and the signal. */
@@ -267,7 +267,7 @@ export class Follower {
     // One throttled address must not delay the failover to the others.
     this.#throttledMs = cause instanceof ServerError && this.#failures >= this.servers.length ? cause.retryAfterMs : 0;
     if (!this.replica.synced) {
-      if (this.#refused.set(server, connectionRefused(cause)).size === this.servers.length) this.#first.failed.resolve();
+      if (this.#connectionRefusedBy.set(server, connectionRefused(cause)).size === this.servers.length) this.#first.failed.resolve();
       if (this.allRefused) this.#first.connectionRefused.resolve();
     }
     return true;

@@ -252,14 +252,15 @@ func TestLateStream_WaitsForSlowSnapshotOfNextServer(t *testing.T) {
 		mark := &hoistv1.Progress{Epoch: whole.GetEpoch(), Revision: whole.GetRevision(), LateAfterMs: neverLateMs}
 		other.injectFaults(faults{onlyProcedure: "Follow", respond: func(w http.ResponseWriter, r *http.Request) {
 			w.Header().Set("Content-Type", r.Header.Get("Content-Type"))
-			for index := range int32(parts) {
-				w.Write(codecOf(r).encodeFrames([]*frame{snapshotPart(whole, index, parts-1)}))
+			for index := int32(0); r.Context().Err() == nil; index++ {
+				next := &frame{Frame: &hoistv1.FollowResponse_Progress{Progress: mark}}
+				if index < parts {
+					next = snapshotPart(whole, index, parts-1)
+				}
+				w.Write(codecOf(r).encodeFrames([]*frame{next}))
 				w.(http.Flusher).Flush()
 				time.Sleep(500 * time.Millisecond) // a slow link
 			}
-			w.Write(codecOf(r).encodeFrames([]*frame{{Frame: &hoistv1.FollowResponse_Progress{Progress: mark}}}))
-			w.(http.Flusher).Flush()
-			<-r.Context().Done()
 		}})
 		s.proxy.injectFaults(faults{editFrame: cutOffFromCluster})
 		waitFor(s, "the new epoch", func() bool { return c.status().Epoch == "restored" })

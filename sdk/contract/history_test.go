@@ -46,7 +46,7 @@ func TestHistory_ClusterIsRestoredFromBackup(t *testing.T) {
 		c.requireVariant("payments", "off")
 		epoch := c.status().Epoch
 
-		s.server.runCLI(s.T, "cluster", "restore", backup, "--yes")
+		s.server.runCLI(s.T, "cluster", "restore", backup, "--yes", "--keep-mitigations=false")
 		require.Contains(s, c.waitForEvent("CHANGED").Flags, "payments")
 		c.requireVariant("payments", "on")
 		waitFor(s, "a new epoch", func() bool { return c.status().Epoch != epoch })
@@ -79,7 +79,7 @@ func TestHistory_DroppedKillsAreNamed(t *testing.T) {
 		c.waitForCurrent()
 		file := s.cacheFileFromEarlierClient()
 
-		s.server.runCLI(s.T, "cluster", "restore", backup, "--yes")
+		s.server.runCLI(s.T, "cluster", "restore", backup, "--yes", "--keep-mitigations=false")
 		c.waitForVariant("payments", "on")
 		late := s.startReadyClient(object{"cacheFile": file, "cacheWaitMs": waitTimeout.Milliseconds()})
 		for _, warnings := range [][]string{c.exitAndGrepLog("no longer killed"), late.exitAndGrepLog("no longer killed")} {

@@ -50,7 +50,7 @@ func TestRemote_ClusterIsRestoredFromBackup(t *testing.T) {
 		c := s.startReadyClient(nil)
 		c.requireVariant("payments", "off")
 
-		s.server.runCLI(s.T, "cluster", "restore", backup, "--yes")
+		s.server.runCLI(s.T, "cluster", "restore", backup, "--yes", "--keep-mitigations=false")
 		require.Contains(s, c.waitForEvent("CHANGED").Flags, "payments")
 		c.requireVariant("payments", "on")
 		s.killFlag("search")

@@ -5,6 +5,7 @@ import (
 	"iter"
 	"slices"
 
+	"github.com/hoistflags/hoist/evaluator"
 	"github.com/hoistflags/hoist/fsm"
 	"github.com/hoistflags/hoist/fsm/model"
 	"github.com/hoistflags/hoist/internal/admission/priority"
@@ -47,11 +48,11 @@ func isExempt(state *fsm.State, by model.Actor, command fsm.Command) bool {
 	case fsm.Restore: // an earlier segment can be as large as the whole quota
 		return c.Object == model.ObjectFlag
 	case fsm.EditMembers:
-		return len(c.Add) == 0
+		return len(c.Add) == 0 || blocksFewUsers(state, c)
 	case fsm.TransitionRollout:
 		return c.Action != model.RolloutActionRetry
 	case fsm.PutFlag:
-		if onlyEnables(state, c) {
+		if onlyEnables(state, c) || onlySetsSmallValue(state, c) {
 			return true
 		}
 	}
@@ -75,4 +76,23 @@ func onlyEnables(state *fsm.State, c fsm.PutFlag) bool {
 	disabled := *c.Flag.WithRanges(before)
 	disabled.Enabled = false
 	return bytes.Equal(disabled.Canonical(), stored.Record)
+}
+
+// maxExemptValue is the size in bytes of the largest value that a config can get above the quota.
+const maxExemptValue = 1024
+
+// onlySetsSmallValue reports whether a definition changes nothing but the value of a config. A config has no off variant, so that is how
+// an operator mitigates with it. The limit of its history bounds the growth.
+func onlySetsSmallValue(state *fsm.State, c fsm.PutFlag) bool {
+	env, ok := state.Environment(c.Tenant, c.Environment)
+	if !ok || c.Flag == nil || c.Flag.Kind != evaluator.KindConfig || c.Flag.Value == nil {
+		return false
+	}
+	stored, ok := env.Flag(c.Flag.Key)
+	if !ok || len(c.Flag.Value.AppendJSON(nil)) > maxExemptValue {
+		return false
+	}
+	unchanged := *c.Flag
+	unchanged.Value = state.Decode(stored).Value
+	return bytes.Equal(unchanged.Canonical(), stored.Record)
 }

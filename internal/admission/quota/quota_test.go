@@ -182,6 +182,57 @@ func TestGate_PassesMitigationsAndTheirEndsAboveQuota(t *testing.T) {
 	l.mustWrite(fsm.BootstrapToken{ID: "first0000000", Digest: strings.Repeat("0", 64), Owner: "root"})
 }
 
+func TestGate_PassesSmallAdditionsToBlockLists(t *testing.T) {
+	rule := func(segment, variant string, negate bool) evaluator.Rule {
+		clause := evaluator.Clause{Operator: evaluator.OpSegment, Values: []evaluator.Value{evaluator.String(segment)}, Negate: negate}
+		return evaluator.Rule{ID: fmt.Sprint(variant, negate), If: []evaluator.Clause{clause}, Then: evaluator.Serve{Variant: variant}}
+	}
+	blocks, allows := rule("list", "off", false), rule("list", "on", false)
+	disabled := allows
+	disabled.Disabled = true
+	for name, c := range map[string]struct {
+		rules  []evaluator.Rule
+		added  int
+		passes bool
+	}{
+		"block list":             {[]evaluator.Rule{blocks}, 100, true},
+		"exception from a rule":  {[]evaluator.Rule{rule("list", "on", true)}, 1, true},
+		"within another segment": {[]evaluator.Rule{rule("outer", "off", false)}, 1, true},
+		"beside a disabled rule": {[]evaluator.Rule{disabled, blocks}, 1, true},
+		"too many keys":          {[]evaluator.Rule{blocks}, 101, false},
+		"unused":                 {nil, 1, false},
+		"allow list":             {[]evaluator.Rule{allows}, 1, false},
+		"exception from a block": {[]evaluator.Rule{rule("list", "off", true)}, 1, false},
+		"both":                   {[]evaluator.Rule{rule("outer", "on", false), blocks}, 1, false},
+	} {
+		t.Run(name, func(t *testing.T) {
+			l, flag := newLeader(t), putFlag(t, "a", true, "")
+			flag.Flag.Rules = c.rules
+			l.mustWrite(fsm.PutSegment{Scope: dev, Segment: &evaluator.Segment{Key: "list", Include: keys("", 2000)}},
+				fsm.PutSegment{Scope: dev, Segment: &evaluator.Segment{Key: "outer", Rules: []evaluator.SegmentRule{{If: blocks.If}}}}, flag)
+			l.fill()
+			err := l.writeAs(author, fsm.EditMembers{Scope: dev, Key: "list", Add: keys("new", c.added)})
+			require.Equal(t, c.passes, err == nil, "%v", err)
+			require.Equal(t, !c.passes, quota.IsRejection(err), "%v", err)
+		})
+	}
+}
+
+func TestGate_PassesASmallValueOfAConfig(t *testing.T) {
+	put := func(key, description, value string) fsm.PutFlag {
+		return fsm.PutFlag{Scope: dev, Flag: &evaluator.Flag{
+			Key: key, Kind: evaluator.KindConfig, Type: evaluator.TypeString, Description: description, Value: new(evaluator.String(value)),
+		}}
+	}
+	l := newLeader(t)
+	l.mustWrite(put("timeout", "", "60s"))
+	l.fill()
+	l.mustWrite(put("timeout", "", "500ms"))
+	for _, c := range []fsm.PutFlag{put("timeout", "edited", "1s"), put("timeout", "", strings.Repeat("9", 2000)), put("new", "", "1s")} {
+		require.True(t, quota.IsRejection(l.writeAs(author, c)))
+	}
+}
+
 func TestGate_PassesRetriesAndWritesWithoutGrowth(t *testing.T) {
 	l := newLeader(t)
 	for version := range 20 {

@@ -15,6 +15,7 @@ import (
 	"fmt"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -32,7 +33,9 @@ type Flags struct {
 	mu    sync.Mutex
 	shown []client.Exposure
 
-	loaded sync.Map // the *evaluator.Compiled of each flag from a file, by key
+	hasFile atomic.Bool // Load has been called
+	loaded  sync.Map    // the *evaluator.Compiled of each flag from a file, by key
+	added   sync.Map    // the keys that Set and Define have written
 }
 
 // failureReporter is the part of testing.TB that reports invalid input.
@@ -74,6 +77,7 @@ func (f *Flags) Load(path string) *Flags {
 		f.t.Fatalf("hoisttest: %v", err)
 	}
 	s := offline.Snapshot()
+	f.hasFile.Store(true)
 	for _, flag := range s.Flags() {
 		f.loaded.Store(flag.Key(), flag)
 	}
@@ -83,7 +87,8 @@ func (f *Flags) Load(path string) *Flags {
 // Set makes the flag serve value to all users, as the variant "set". value is a bool, a string, a number, or anything that encoding/json
 // encodes as an object. The flag is client-visible.
 //
-// A flag from Load keeps its type, its visibility, and the name of the variant with that value, which prerequisites refer to.
+// A flag from Load keeps its type, its visibility, and the name of the variant with that value, which prerequisites refer to. After
+// Load, the key must be in the file, or have been defined before, so that a misspelled key fails the test.
 func (f *Flags) Set(key string, value any) *Flags {
 	f.t.Helper()
 	text, err := json.Marshal(value)
@@ -110,6 +115,8 @@ func (f *Flags) Set(key string, value any) *Flags {
 		if i := slices.IndexFunc(loaded.Variants, func(x evaluator.Variant) bool { return x.Value != nil && x.Value.Equal(v) }); i >= 0 {
 			name = loaded.Variants[i].Key
 		}
+	} else if _, isAdded := f.added.Load(key); f.hasFile.Load() && !isAdded {
+		f.t.Fatalf("hoisttest: flag %s not found in the loaded file: check the key, or add the flag with Define", key)
 	}
 	variants := []evaluator.Variant{{Key: name, Value: &v}}
 	if v.Kind() == evaluator.KindBool { // a boolean flag needs both variants
@@ -168,6 +175,7 @@ func (f *Flags) put(flag *evaluator.Flag) *Flags {
 	if err != nil {
 		f.t.Fatalf("hoisttest: %s: %v", flag.Key, err)
 	}
+	f.added.Store(flag.Key, true)
 	return f.change(evaluator.Changes{Flags: []*evaluator.Compiled{compiled}})
 }
 

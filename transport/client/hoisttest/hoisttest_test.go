@@ -1,6 +1,8 @@
 package hoisttest_test
 
 import (
+	"os"
+	"path/filepath"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -70,4 +72,17 @@ func TestNewShared_PanicsOnInvalidInput(t *testing.T) {
 	require.PanicsWithValue(t, "hoisttest: list: no flag serves [1]; use a bool, a string, a number or an object", func() {
 		hoisttest.NewShared().Set("list", []int{1})
 	})
+}
+
+func TestSet_RejectsAKeyThatTheLoadedFileLacks(t *testing.T) {
+	path := filepath.Join(t.TempDir(), "flags.json")
+	require.NoError(t, os.WriteFile(path, []byte(`{"sdkFormat":1,"environment":"dev","revision":1,"exportedAt":"2027-01-05T04:28:09.996Z",
+		"flags":[{"key":"new-checkout","type":"boolean","enabled":true,
+		"variants":[{"key":"on","value":true},{"key":"off","value":false}],"off":"off","default":{"variant":"off"}}],"segments":[]}`), 0o600))
+	flags := hoisttest.NewShared().Load(path)
+	require.PanicsWithValue(t, "hoisttest: flag new-chekout not found in the loaded file: check the key, or add the flag with Define",
+		func() { flags.Set("new-chekout", true) })
+	flags.Define(`{"key":"extra","type":"boolean","enabled":true,"default":"off"}`)
+	require.True(t, flags.Remove("extra").Set("extra", true).Bool("extra", false, nil))
+	require.True(t, flags.Set("new-checkout", true).Bool("new-checkout", false, nil))
 }

@@ -90,8 +90,12 @@ func (n *narrative) eachMoment(t *timeline, from int) func(yield func(*moment, [
 	}
 }
 
-// addStage records a moment at which results differ.
+// addStage records a moment at which results differ. It omits the steps of a rollout that the write ends, because nothing happens then.
 func (n *narrative) addStage(m *moment, rows []Row) {
+	isEndedStep := func(c cause) bool { return c.kind == rolloutStep && !c.ran[afterSide] }
+	if len(m.causes) > 0 && !slices.ContainsFunc(m.causes, func(c cause) bool { return !isEndedStep(c) }) {
+		return
+	}
 	if slices.ContainsFunc(rows, func(r Row) bool { return r.claim != nil }) {
 		n.stages = append(n.stages, Stage{m.sides[beforeSide].env.Snapshot(), m.sides[afterSide].env.Snapshot()})
 	}

@@ -98,6 +98,10 @@ func (c Comparison) Run(ctx context.Context, sample Sample) (*hoistv1.PreviewRes
 	if e := c.Effect; e != nil && (!e.Complete || e.Count > len(e.Flags)) {
 		out.Gaps = append(out.Gaps, fmt.Sprintf("what happens later was compared for only %d flags", len(e.Flags)))
 	}
+	visible := slices.DeleteFunc(slices.Clone(c.Flags), func(key string) bool { return !c.isClientVisible(key) })
+	if len(visible) == 0 && len(c.Flags) > 0 {
+		sample.Contexts = slices.DeleteFunc(slices.Clone(sample.Contexts), func(r source.RecentContext) bool { return r.ClientToken })
+	}
 	begun := time.Now()
 	for _, recent := range sample.Contexts {
 		if err := ctx.Err(); err != nil {
@@ -114,11 +118,15 @@ func (c Comparison) Run(ctx context.Context, sample Sample) (*hoistv1.PreviewRes
 		}
 		out.People++
 		origins[recent.Origin]++
-		if c.countLater(&user, laterFlags) {
+		readable := c.Flags
+		if recent.ClientToken {
+			readable = visible
+		}
+		if c.countLater(&user, readable, laterFlags) {
 			*out.ChangedLater++
 		}
 		counted := false
-		for _, key := range c.Flags {
+		for _, key := range readable {
 			was, is := c.Before.Evaluate(key, &user), c.After.Evaluate(key, &user)
 			if sameResult(was, is) {
 				continue
@@ -163,10 +171,20 @@ func (c Comparison) Run(ctx context.Context, sample Sample) (*hoistv1.PreviewRes
 	return out, nil
 }
 
-// countLater counts a user once for each flag whose result differs at a later stage, and reports whether there is such a flag.
-func (c Comparison) countLater(user *evaluator.Context, counts map[string]uint32) bool {
+// isClientVisible reports whether a client token can read a flag before or after the write.
+func (c Comparison) isClientVisible(key string) bool {
+	before, _, existed := c.Before.Flag(key)
+	after, _, exists := c.After.Flag(key)
+	return existed && before.ClientVisible() || exists && after.ClientVisible()
+}
+
+// countLater counts a user once for each of the sorted flags whose result differs at a later stage, and reports whether there is one.
+func (c Comparison) countLater(user *evaluator.Context, flags []string, counts map[string]uint32) bool {
 	counted := "" // the stages of a flag are adjacent
 	for _, l := range c.later {
+		if _, isRead := slices.BinarySearch(flags, l.flag); !isRead {
+			continue
+		}
 		if l.flag != counted && !sameResult(l.before.Evaluate(l.flag, user), l.after.Evaluate(l.flag, user)) {
 			counted = l.flag
 			counts[counted]++

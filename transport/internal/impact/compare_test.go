@@ -31,6 +31,34 @@ func TestComparison_ReportsThatItRanOutOfTime(t *testing.T) {
 	})
 }
 
+func TestComparison_UsesBrowserContextsOnlyForClientVisibleFlags(t *testing.T) {
+	snapshotServing := func(variant string) *evaluator.Snapshot {
+		changes := evaluator.Changes{Revision: 1}
+		for key, isVisible := range map[string]bool{"banner": true, "billing": false} {
+			f, err := evaluator.DecodeFlag(fmt.Appendf(nil, `{"key":%q,"type":"boolean","enabled":true,"clientVisible":%t,
+				"variants":[{"key":"on","value":true},{"key":"off","value":false}],"default":{"variant":%q}}`, key, isVisible, variant))
+			require.NoError(t, err)
+			compiled, err := evaluator.Compile(f)
+			require.NoError(t, err)
+			changes.Flags = append(changes.Flags, compiled)
+		}
+		return evaluator.EmptySnapshot("e").With(changes)
+	}
+	sample := Sample{Contexts: []source.RecentContext{
+		{JSON: []byte(`{"targetingKey":"ann"}`)}, {JSON: []byte(`{"targetingKey":"bob"}`), Origin: source.Origin{ClientToken: true}},
+	}}
+	compare := func(flags ...string) (counts []uint32) {
+		got, err := Comparison{Before: snapshotServing("off"), After: snapshotServing("on"), Flags: flags}.Run(t.Context(), sample)
+		require.NoError(t, err)
+		for _, f := range got.GetFlags() {
+			counts = append(counts, f.GetPeople())
+		}
+		return append(counts, got.GetPeople())
+	}
+	require.Equal(t, []uint32{1, 1}, compare("billing"))
+	require.Equal(t, []uint32{2, 1, 2}, compare("banner", "billing"))
+}
+
 func TestLargest_OmitsNewFlagsFirst(t *testing.T) {
 	counts := map[int]uint32{}
 	for key := range maxListed + 5 {

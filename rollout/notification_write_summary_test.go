@@ -351,6 +351,7 @@ func TestNotifier_ReviewStatesEffectOfEmergencyWrite(t *testing.T) {
 		})
 		w.mustApply(fsm.TransitionChange{Scope: dev, ID: w.devEnvironment().Changes()[0].ID, Action: fsm.ChangeActionApprove})
 		w.advanceTime(2 * time.Second)
+		assert.Equal(t, "critical", c.newestNotification(t, "review.opened").Severity, "on-call's receiver omits the severity info")
 		assert.Contains(t, c.newestNotification(t, "review.approved").Summary, "Everyone gets `off`")
 	})
 }

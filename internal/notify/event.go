@@ -48,7 +48,7 @@ const (
 var severities = map[string]Severity{
 	"flag.killed": Critical, "rollout.aborted": Critical, "rollout.rolled_back": Critical, "rollout.alarm": Critical,
 	"promotion.rolled_back": Critical, "change.rolled_back": Critical,
-	"change.overridden": Critical, "environment.changed_in_emergency": Critical, eventGuardrailFailed: Critical,
+	"review.opened": Critical, "change.overridden": Critical, eventGuardrailFailed: Critical,
 	"guard.failed": Critical, "guard.conflict": Critical, "guard.worsened": Critical,
 	"guard.relapsed": Critical, "guard.data-stopped": Critical, "guard.revert-unverified": Critical,
 	"guard.reverted": Warning, "guard.already-failing": Warning, "guard.no-data": Warning, "guard.inconclusive": Warning,

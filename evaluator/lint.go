@@ -49,6 +49,7 @@ func (f *Flag) Lint() Problems {
 		case v.Key == "off" && f.Off == "":
 			found.add(variants.nth(i), "lint.unserved",
 				`variant %q is never served: a kill serves the default in your code; set "off": "off" on the flag`, v.Key)
+		case len(served) == 1: // a flag serves only its off variant before its launch
 		default:
 			found.add(variants.nth(i), "lint.unserved", "variant %q is never served", v.Key)
 		}

@@ -95,10 +95,12 @@ func TestEditMembers_WarnsAndRejects(t *testing.T) {
 func TestLintWarnings_CoverDefinitionsWithoutStoredFindings(t *testing.T) {
 	t.Parallel()
 	f := newFixture(t)
-	const finding = `variant "on" is never served`
-	requireLines(t, 1, f.mustPut(dev, flagServing(t, "pay", "off"), &writeOptions{DryRun: true}).GetWarnings(), finding)
-	requireLines(t, 1, f.mustPut(dev, flagServing(t, "pay", "off"), &writeOptions{ChangeTitle: "add"}).GetWarnings(), finding)
-	requireLines(t, 0, f.mustPut(dev, flagServing(t, "pay", "off")).GetWarnings(), finding)
+	const finding = `variant "off" is never served`
+	withoutOff := flagServing(t, "pay", "on")
+	withoutOff.Off = ""
+	requireLines(t, 1, f.mustPut(dev, withoutOff, &writeOptions{DryRun: true}).GetWarnings(), finding)
+	requireLines(t, 1, f.mustPut(dev, withoutOff, &writeOptions{ChangeTitle: "add"}).GetWarnings(), finding)
+	requireLines(t, 0, f.mustPut(dev, withoutOff).GetWarnings(), finding)
 	receipt := f.accepted(f.Items.PutSegment(t.Context(), f.request(f.admin), dev, segmentOfKeys("beta", " a")))
 	requireLines(t, 1, receipt.GetWarnings(), "/include/0: ")
 

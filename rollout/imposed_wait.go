@@ -54,7 +54,7 @@ func awaitsWindow(r *model.Rollout, spec *model.Metric) bool {
 
 // outcomesWait returns the wait for the users of the current weight to be counted.
 func outcomesWait(r *model.Rollout, spec *model.Metric) imposedWait {
-	at := comparedIndex(r, spec)
+	at := r.ComparedIndex(spec.Outcomes.Metric)
 	if at < 0 || len(r.Rounds) == 0 {
 		return imposedWait{}
 	}

@@ -92,7 +92,7 @@ func usersOverdue(r *model.Rollout, spec *model.Metric, now time.Time) bool {
 	if exposed[1] >= sequential.MinUsers && (exposed[0] >= sequential.MinUsers || r.Weight == model.All) {
 		return false // their windows have yet to end
 	}
-	at := comparedIndex(r, spec)
+	at := r.ComparedIndex(spec.Outcomes.Metric)
 	wait := firstResultAfter(&r.Compared[at].Metric)
 	if in := r.Intake; reportsReturningUsersLate(r) &&
 		in != nil && len(in.Exposed) == 2 && in.Exposed[0]+in.Exposed[1] > exposed[0]+exposed[1] {

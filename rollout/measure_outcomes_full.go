@@ -21,17 +21,12 @@ const worsenedFactor = 2
 // outcomesReferenceFormat holds the key of the outcome metric, and the events and users of the stable variant.
 const outcomesReferenceFormat = "%q %d/%d"
 
-// comparedIndex returns the index of an outcomes metric in r.Compared, or -1.
-func comparedIndex(r *model.Rollout, spec *model.Metric) int {
-	return slices.IndexFunc(r.Compared, func(m model.MetricOutcomes) bool { return m.Metric.Key == spec.Outcomes.Metric })
-}
-
 // outcomesReference returns the totals of the stable variant at the current weight, or "" if it has too few users.
 func outcomesReference(r *model.Rollout, spec *model.Metric) string {
 	if r.AtWeight == nil || r.Weight == model.All {
 		return ""
 	}
-	stable := r.AtWeight.Metrics[comparedIndex(r, spec)].Arms[0]
+	stable := r.AtWeight.Metrics[r.ComparedIndex(spec.Outcomes.Metric)].Arms[0]
 	if stable.Users < sequential.MinUsers {
 		return ""
 	}
@@ -44,7 +39,7 @@ func totalsAcrossWeights(r *model.Rollout, spec *model.Metric) (totals sequentia
 	rateOf := func(c model.OutcomeCount) model.OutcomeCount {
 		return model.OutcomeCount{Users: c.Users, Events: c.Events}
 	}
-	at, key := comparedIndex(r, spec), ""
+	at, key := r.ComparedIndex(spec.Outcomes.Metric), ""
 	_, err := fmt.Sscanf(r.Reference(spec.Name), outcomesReferenceFormat, &key, &totals.Control.Events, &totals.Control.Users)
 	if err == nil && key == spec.Outcomes.Metric {
 		totals.Treatment = rateOf(r.AtWeight.Metrics[at].Arms[1])
@@ -64,7 +59,7 @@ func totalsAcrossWeights(r *model.Rollout, spec *model.Metric) (totals sequentia
 // can still roll back.
 func compareWithLastStable(r *model.Rollout, spec *model.Metric, now time.Time, out *model.Measurement) {
 	totals, hasLimit := totalsAcrossWeights(r, spec), spec.SuccessCondition+spec.FailureCondition != ""
-	result, tested := sequential.ForWeight(r, comparedIndex(r, spec)).Compare(totals)
+	result, tested := sequential.ForWeight(r, r.ComparedIndex(spec.Outcomes.Metric)).Compare(totals)
 	if !tested {
 		if !hasLimit {
 			out.Detail = reasons.NotChecked + "too few users for a comparison; " + out.Detail

@@ -40,7 +40,7 @@ type pageCheck struct {
 }
 
 func newPageCheck(environment string, r *model.Rollout, spec *model.Metric, now time.Time) *pageCheck {
-	at := comparedIndex(r, spec)
+	at := r.ComparedIndex(spec.Outcomes.Metric)
 	c := &pageCheck{environment: environment, r: r, spec: spec, now: now, test: sequential.ForWeight(r, at)}
 	if r.AtWeight != nil {
 		c.atWeight, c.timeAtWeight = r.AtWeight.Metrics[at], now.Sub(time.UnixMilli(r.Rounds[len(r.Rounds)-1].At))
@@ -74,7 +74,7 @@ func (c *pageCheck) measure(out *model.MetricMeasured) {
 
 // harmfulTotals returns the totals with which harm became significant, at one weight or at all weights together.
 func (c *pageCheck) harmfulTotals() (sum sequential.Stratum, found bool) {
-	for _, m := range []*model.MetricOutcomes{&c.atWeight, &c.r.Compared[comparedIndex(c.r, c.spec)]} {
+	for _, m := range []*model.MetricOutcomes{&c.atWeight, &c.r.Compared[c.r.ComparedIndex(c.spec.Outcomes.Metric)]} {
 		if d := m.Decision(model.OutcomeVerdict{Arm: 1, Worse: true}); d != nil {
 			for _, s := range sequential.Strata(d.Strata, d.Arms, 1) {
 				sum.Control.Users, sum.Control.Events = sum.Control.Users+s.Control.Users, sum.Control.Events+s.Control.Events

@@ -79,3 +79,11 @@ func (c *Comparison) Before(metric int, block *OutcomeBlock) MetricOutcomes {
 	}
 	return m
 }
+
+// MinRateUsers is the number of users that each variant needs for any result of a rate.
+const MinRateUsers = 20
+
+// ComparedIndex returns the index of an outcome metric in Compared, or -1.
+func (r *Rollout) ComparedIndex(key string) int {
+	return slices.IndexFunc(r.Compared, func(m MetricOutcomes) bool { return m.Metric.Key == key })
+}

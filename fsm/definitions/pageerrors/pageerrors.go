@@ -17,11 +17,8 @@ func Is(m *model.Metric) bool {
 	return m.Outcomes != nil && m.Outcomes.Metric == rolloutrule.PageErrorsKey
 }
 
-const (
-	minUsers = 20 // of each variant, as for every rate
-	// usersForProof, divided by both variants' fractions of the users, approximates the users that prove the margin if 3 % have errors.
-	usersForProof = 43
-)
+// usersForProof, divided by both variants' fractions of the users, approximates the users that prove the margin if 3 % have errors.
+const usersForProof = 43
 
 // EstimateDuration returns roughly how long a healthy candidate stays at a weight between 0 and 100 %, at a positive rate of new users.
 // isSmall reports that even the minimum of users takes longer than Patience.
@@ -31,6 +28,6 @@ func EstimateDuration(weight model.Percent, usersPerSecond float64) (d time.Dura
 		return time.Duration(min(users/usersPerSecond, longest.Seconds())) * time.Second
 	}
 	w := float64(weight) / float64(model.All)
-	minimum := timeFor(minUsers / min(w, 1-w))
+	minimum := timeFor(model.MinRateUsers / min(w, 1-w))
 	return max(minimum, min(timeFor(usersForProof/(w*(1-w))), Patience)), minimum > Patience
 }

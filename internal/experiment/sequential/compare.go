@@ -9,7 +9,7 @@ import (
 
 // Minimum number of users in each variant for any result.
 const (
-	MinUsers         = 20
+	MinUsers         = model.MinRateUsers
 	MinUsersForMeans = 100
 )
 

@@ -10,6 +10,7 @@ import (
 	"github.com/hoistflags/hoist/fsm"
 	"github.com/hoistflags/hoist/fsm/definitions/pageerrors"
 	"github.com/hoistflags/hoist/fsm/model"
+	"github.com/hoistflags/hoist/fsm/replay/rolloutrule"
 	"github.com/hoistflags/hoist/internal/leader/builtinplan"
 	hoistv1 "github.com/hoistflags/hoist/transport/api/hoist/v1"
 )
@@ -109,6 +110,7 @@ func (t pageTraffic) addToOverview(r *model.Rollout, out *hoistv1.StartRolloutRe
 // estimateDuration returns how long a healthy rollout takes, if each read of the flag is by a new user.
 func (t pageTraffic) estimateDuration(r *model.Rollout) (total time.Duration, isSmall bool) {
 	needed, held := map[model.Percent]time.Duration{}, map[model.Percent]time.Duration{}
+	m := r.Compared[r.ComparedIndex(rolloutrule.PageErrorsKey)].Metric
 	weight := r.MinWeight()
 	for _, step := range r.Steps() {
 		if step.SetWeight != nil {
@@ -118,7 +120,6 @@ func (t pageTraffic) estimateDuration(r *model.Rollout) (total time.Duration, is
 		}
 		if weight > 0 && weight < model.All {
 			d, hasFewUsers := pageerrors.EstimateDuration(weight, t.perSecond)
-			m := r.Compared[0].Metric
 			needed[weight], isSmall = d+(m.Window+m.Grace).Of(), isSmall || hasFewUsers
 		}
 	}

@@ -30,6 +30,9 @@ func (s promotionService) Create(ctx context.Context, r *hoistv1.CreatePromotion
 	}
 	m := encodePromotion(v, true)
 	m.Items = operations.ChangedItems(v.State, v.Environment, v.Change)
+	if receipt.GetDryRun() { // no such promotion exists
+		m.Id, m.Allowed = "", nil
+	}
 	return &hoistv1.CreatePromotionResponse{Promotion: m, Receipt: receipt}, nil
 }
 

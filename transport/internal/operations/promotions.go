@@ -4,11 +4,16 @@ import (
 	"context"
 	"slices"
 	"strings"
+	"time"
+
+	"github.com/google/uuid"
 
 	"github.com/hoistflags/hoist/fsm"
 	"github.com/hoistflags/hoist/fsm/model"
+	"github.com/hoistflags/hoist/internal/admission/changecheck"
 	hoistv1 "github.com/hoistflags/hoist/transport/api/hoist/v1"
 	"github.com/hoistflags/hoist/transport/auth"
+	"github.com/hoistflags/hoist/transport/internal/changereview"
 	"github.com/hoistflags/hoist/transport/internal/problem"
 )
 
@@ -40,8 +45,12 @@ func (changes Changes) OpenPromotion(
 		}
 		return state.PreparePromotion(c)
 	}))
-	if err != nil || receipt.GetDryRun() {
-		return receipt, nil, err
+	if err != nil {
+		return nil, nil, err
+	}
+	if receipt.GetDryRun() {
+		v, err := changes.previewPromotion(ctx, req.Caller, c)
+		return receipt, v, err
 	}
 	env, ok := changes.store.State().Environment(c.Tenant, c.Environment)
 	if !ok {
@@ -61,6 +70,36 @@ func (changes Changes) OpenPromotion(
 	}
 	v, err := changes.View(req.Caller, opened.ID, FindPromotion, receipt)
 	return receipt, v, err
+}
+
+// previewPromotion returns a promotion as it would be after its validation. It stores nothing.
+func (changes Changes) previewPromotion(ctx context.Context, caller auth.Caller, c fsm.OpenPromotion) (*ChangeView, error) {
+	ctx, cancel := context.WithTimeout(ctx, changereview.ValidationTimeout)
+	defer cancel()
+	state := changes.store.State()
+	simulate := func(cmd fsm.Command) error {
+		encoded, err := fsm.EncodeCommand(cmd)
+		if err != nil {
+			return err
+		}
+		p := &fsm.Proposal{RequestID: uuid.NewString(), Actor: caller.Actor, At: time.Now().UnixMilli(), Command: encoded}
+		state, _, err = changecheck.Simulate(ctx, state, p)
+		return err
+	}
+	prepared, err := state.PreparePromotion(c)
+	if err != nil {
+		return nil, err
+	}
+	if err := simulate(prepared); err != nil {
+		return nil, err
+	}
+	env, _ := state.Environment(c.Tenant, c.Environment)
+	opened, _ := env.Opened(state.Index())
+	if err := simulate(fsm.TransitionChange{Scope: c.Scope, ID: opened.ID, Action: fsm.ChangeActionValidate}); err != nil {
+		return nil, err
+	}
+	env, validated, _ := state.Change(c.Tenant, opened.ID)
+	return &ChangeView{State: state, Environment: env, Change: validated, caller: caller}, nil
 }
 
 // ListPromotions returns one page of the promotions that pass the filters of r, newest first, and the next cursor.

@@ -240,7 +240,7 @@ func (p promotionAPI) create(ctx context.Context, r *rest.Call) (*rest.Reply, er
 	if err != nil {
 		return nil, err
 	}
-	if v == nil {
+	if v == nil || receipt.GetDryRun() {
 		return markCreated(receiptOnly(receipt), ""), nil
 	}
 	out, err := p.promotionReply(r, v.Change.ID, receipt)

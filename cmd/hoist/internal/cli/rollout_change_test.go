@@ -2,6 +2,7 @@ package cli
 
 import (
 	"regexp"
+	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -23,6 +24,16 @@ func TestDiff_CheckFailsOnlyIfAnApplyWould(t *testing.T) {
 	result := runHoist(t, "diff", edited, "-o", "markdown")
 	require.Equal(t, 5, result.Code)
 	require.Regexp(t, "^### .*\n\n\\*\\*Applying these files would fail.*\n\n```text\n.* controls its default", result.Stdout)
+}
+
+func TestRequestedAbort_PromisesNothingLater(t *testing.T) {
+	t.Parallel()
+	startDevServer(t)
+	outputOfLines(t, "flag create search --default off --enabled", "rollout start search --no-analysis --steps 50,100",
+		"rollout abort search --to 20 --change Lower")
+	id := strings.TrimSpace(mustRun(t, "change", "list", "-o", "name"))
+	require.NotContains(t, outputOf(t, "change get "+id+" --impact -o json"), "changedLater")
+	require.NotContains(t, outputOf(t, "change apply "+id), "rollout watch")
 }
 
 func TestRolloutAbort_KeepsAPercentageAcrossAnApply(t *testing.T) {

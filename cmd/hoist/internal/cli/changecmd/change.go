@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/dustin/go-humanize/english"
 	"github.com/spf13/cobra"
 
 	"github.com/hoistflags/hoist/cmd/hoist/internal/command"
@@ -165,12 +166,26 @@ func changeListCommand(a *command.App) *cobra.Command {
 			if output.IsTerminal(a.Stdout) { // scripts rely on the columns in a pipe
 				addStartColumn(&v, all.GetChanges())
 			}
+			if open && a.ShowsTable() {
+				defer noteOpenPromotions(ctx, a, n, environment)
+			}
 			return a.ShowList(v, "No change requests found.")
 		},
 	}
 	c.Flags().BoolVar(&open, "open", false, "only requests that can still be applied")
 	c.Flags().StringVar(&status, "status", "", "only requests with this status, such as PENDING or APPROVED")
 	return a.Printing(a.Scoped(c), output.ListFormats...)
+}
+
+// noteOpenPromotions counts the open promotions among the newest, because they wait for approvers too. It is only a hint, so it prints
+// nothing if they cannot be read. environment may be empty.
+func noteOpenPromotions(ctx context.Context, a *command.App, n *remote.Node, environment string) {
+	newest, err := n.Promotes.List(ctx, &hoistv1.ListPromotionsRequest{TargetEnvironment: environment, PageSize: 100})
+	open := slices.DeleteFunc(newest.GetPromotions(), func(p *hoistv1.Promotion) bool { return !fsm.ChangeStatus(p.GetStatus()).Open() })
+	if err == nil && len(open) > 0 {
+		a.Notef("note: this list omits %s; to list them: hoist promotion list%s",
+			english.Plural(len(open), "open promotion", ""), a.Target.Options)
+	}
 }
 
 // addStartColumn adds the start times before the titles, if any request has a start time.
@@ -464,7 +479,8 @@ func transitionChange(
 	showBlockers(a, c.GetBlockers())
 	showNotice(a, c.GetNotice())
 	for _, item := range c.GetItems() {
-		if item.GetKind() == string(model.ObjectRollout) && c.GetStatus() == string(fsm.ChangeApplied) && !w.Wait {
+		isAbort := item.GetVerb() == fsm.TransitionRollout{Action: model.RolloutActionAbort}.Verb()
+		if item.GetKind() == string(model.ObjectRollout) && !isAbort && c.GetStatus() == string(fsm.ChangeApplied) && !w.Wait {
 			a.Notef("to watch it: hoist rollout watch %s -e %s%s", item.GetKey(), c.GetEnvironment(), a.Target.Options)
 		}
 	}

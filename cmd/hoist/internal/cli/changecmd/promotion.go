@@ -96,6 +96,9 @@ A segment with no version in common stays as it is in the target, unless --repla
 			return err
 		}
 		w.Quiet = false
+		if w.DryRun {
+			return reportPromotionDryRun(cmd.Context(), a, n, w, r, response)
+		}
 		id := response.GetPromotion().GetId()
 		// A promotion that is invalid or needs approvals is reported below, where showValidation or reportPendingApproval returns an error.
 		if execute && response.GetPromotion().GetStatus() == "VALIDATED" && response.GetPromotion().GetRequiredApprovals() == 0 {
@@ -129,6 +132,28 @@ A segment with no version in common stays as it is in the target, unless --repla
 	c, w = a.ChangingAnywhere(c, fsm.OpenPromotion{})
 	c.MarkFlagsMutuallyExclusive("execute", "start-at")
 	return command.Required(command.Required(c, "from"), "to")
+}
+
+// reportPromotionDryRun prints the diff and the findings of a promotion that was not stored. It returns an error if it would be invalid.
+func reportPromotionDryRun(
+	ctx context.Context, a *command.App, n *remote.Node, w *command.Writing,
+	r *hoistv1.CreatePromotionRequest, response *hoistv1.CreatePromotionResponse,
+) error {
+	a.NoteReceipt(w, response)
+	description := "promotion from " + r.GetSourceEnvironment() + " to " + r.GetTargetEnvironment() + " created"
+	if err := a.Report(ctx, n, w, response, description); err != nil {
+		return err
+	}
+	p := response.GetPromotion()
+	if a.Output == "table" {
+		showForced(a, p)
+		showItems(a, p.GetItems())
+		showValidationFindings(a, p)
+	}
+	if r.GetValidate() && p.GetStatus() == "INVALID" {
+		return &failure.Error{Code: failure.ExitConflict, Message: "the promotion would be invalid; see the findings"}
+	}
+	return nil
 }
 
 // reportPendingApproval reports that a promotion waits for approvals. With --execute it returns ExitPaused, so that a script does not

@@ -129,7 +129,7 @@ func testOpeningReleasedData(t *testing.T, released string) {
 			require.Equal(t, backupFingerprint(t, backup), backupFingerprint(t, again), "a server serves all of it")
 			mustRun(t, "flag", "create", "after-the-upgrade")
 			mustRun(t, "audit", "verify")
-			mustRun(t, "cluster", "restore", backup, "--yes")
+			mustRun(t, "cluster", "restore", backup, "--yes", "--keep-mitigations=false")
 			mustRun(t, "cluster", "backup", again)
 			require.Equal(t, backupFingerprint(t, backup), backupFingerprint(t, again), "as does one that took the backup")
 		})

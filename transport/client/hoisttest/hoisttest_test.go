@@ -78,7 +78,8 @@ func TestSet_RejectsAKeyThatTheLoadedFileLacks(t *testing.T) {
 	path := filepath.Join(t.TempDir(), "flags.json")
 	require.NoError(t, os.WriteFile(path, []byte(`{"sdkFormat":1,"environment":"dev","revision":1,"exportedAt":"2027-01-05T04:28:09.996Z",
 		"flags":[{"key":"new-checkout","type":"boolean","enabled":true,
-		"variants":[{"key":"on","value":true},{"key":"off","value":false}],"off":"off","default":{"variant":"off"}}],"segments":[]}`), 0o600))
+		"variants":[{"key":"on","value":true},{"key":"off","value":false}],
+		"off":"off","default":{"variant":"off"}}],"segments":[]}`), 0o600))
 	flags := hoisttest.NewShared().Load(path)
 	require.PanicsWithValue(t, "hoisttest: flag new-chekout not found in the loaded file: check the key, or add the flag with Define",
 		func() { flags.Set("new-chekout", true) })

@@ -30,7 +30,7 @@ func TestOpenPromotion_ValidatesEnvironments(t *testing.T) {
 	requireRejected(t, open(f.editorOf("staging"), "missing", "staging"), model.KindDenied, "")
 }
 
-func TestOpenPromotion_ReturnsNoViewIfPromotionIsNotStored(t *testing.T) {
+func TestOpenPromotion_ReturnsNoViewIfPromotionIsNoLongerStored(t *testing.T) {
 	t.Parallel()
 	f := newFixture(t)
 	open := func(options *writeOptions) *operations.ChangeView {
@@ -41,7 +41,8 @@ func TestOpenPromotion_ReturnsNoViewIfPromotionIsNotStored(t *testing.T) {
 	}
 	f.putFlags(dev, booleanFlag(t, "pay"))
 	require.Equal(t, fsm.ChangeValidated, open(&writeOptions{RequestId: "open"}).Change.Status)
-	require.Nil(t, open(&writeOptions{DryRun: true}))
+	require.Equal(t, fsm.ChangeValidated, open(&writeOptions{DryRun: true}).Change.Status)
+	require.Len(t, f.env(staging).Changes(), 1, "a dry run stores nothing")
 	f.deleteStaging()
 	require.Nil(t, open(&writeOptions{RequestId: "open"}))
 	f.apply(fsm.CreateEnvironment{Tenant: fsm.DefaultTenant, Environment: "staging"})

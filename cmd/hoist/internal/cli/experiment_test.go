@@ -186,7 +186,7 @@ func TestExperiment_FlagEditsAndRestoresWarnAboutExperiment(t *testing.T) {
 	t.Parallel()
 	startDevServer(t)
 	mustRun(t, "flag", "create", "price", "--type", "string", "--variant", "old=10", "--variant", "new=12",
-		"--variant", "spare=0", "--default", "old", "--off", "old", "--enabled")
+		"--variant", "spare=0", "--variant", "none=1", "--default", "old", "--off", "none", "--enabled")
 	mustFail(t, failure.ExitUsage, "invalid grace period", "metric", "put", "sales", "--event", "purchase", "--grace", "0s")
 	mustFail(t, failure.ExitFailed, "invalid grace period", "metric", "put", "sales", "--event", "purchase", "--grace", "800h")
 	mustRun(t, "metric", "put", "sales", "--event", "purchase", "--grace", "6h")

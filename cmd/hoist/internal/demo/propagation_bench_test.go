@@ -61,7 +61,8 @@ func startClusterWithFlagAndSubscribers(b *testing.B) *subscribedCluster {
 // startRollout starts a rollout of the flag and returns its ID once every subscriber has received it.
 func (c *subscribedCluster) startRollout() string {
 	started, err := c.firstNode.Rollouts.Start(c.ctx, &hoistv1.StartRolloutRequest{Environment: writesEnvironment,
-		Plan: "name: p\nflag: f\ntarget: {variant: \"on\"}\nsteps: [{setWeight: 50}, {hold: {}}]\nanalysis: none\n"})
+		Write: &hoistv1.WriteOptions{Confirmed: true}, // the previous rollout was aborted
+		Plan:  "name: p\nflag: f\ntarget: {variant: \"on\"}\nsteps: [{setWeight: 50}, {hold: {}}]\nanalysis: none\n"})
 	require.NoError(c.b, err)
 	time.Sleep(60 * time.Millisecond)
 	return started.GetRollout().GetId()

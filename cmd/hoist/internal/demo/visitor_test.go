@@ -92,8 +92,7 @@ func TestRolloutStatus_ReportsLatestEvent_Long(t *testing.T) {
 	mustRun(t, "rollout", "abort", id, "-e", production)
 	requireEvent("abort")
 	mustRun(t, "rollout", "dismiss", id, "-e", production)
-	_, err := r.shop.startRollout(t.Context(), longRolloutFlag, "standard")
-	require.NoError(t, err)
+	mustRun(t, "rollout", "start", longRolloutFlag, "--template", "standard", "--variant", "on", "--yes", "-e", production)
 	awaitFirstHold()
 	requireEvent("5 ?%")
 }

@@ -144,7 +144,7 @@ func (i installation) followRunbooks(t *testing.T) {
 	require.Len(t, strings.Fields(asAdmin(2, "cluster", "members", "-o", "name")), 3)
 	require.Regexp(t, off, asAdmin(2, evaluate...), "the kill survives")
 	asAdmin(0, append([]string{"env", "unfreeze"}, documented(t, "hoist env unfreeze ")[0]...)...)
-	asAdmin(0, "cluster", "restore", backup, "--yes")
+	asAdmin(0, "cluster", "restore", backup, "--yes", "--keep-mitigations=false")
 
 	edge, connection := i.edge(asAdmin(0, "token", "create", "--kind", "edge", "-e", "production"))
 	application := asAdmin(0, "token", "create", "--kind", "server", "-e", "production")

@@ -30,7 +30,7 @@ func TestCompletion_OffersServerAndStaticValues(t *testing.T) {
 	mustRun(t, "rollout", "start", "-f", plan)
 	ended := strings.TrimSpace(mustRun(t, "rollout", "list", "-o", "name"))
 	mustRun(t, "rollout", "abort", ended)
-	mustRun(t, "rollout", "start", "-f", plan)
+	mustRun(t, "rollout", "start", "-f", plan, "--yes")
 	live := strings.TrimSpace(mustRun(t, "rollout", "list", "--live", "-o", "name"))
 
 	for line, want := range map[string][]string{

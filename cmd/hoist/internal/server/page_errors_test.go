@@ -136,7 +136,7 @@ func TestRolloutStart_ChoosesMetricsByTheFlagsApplications(t *testing.T) {
 			"cannot compare other events",
 		)
 		c.mustRun(template(""))
-		require.Contains(t, c.mustRun("rollout start checkout --template pages"), "site (page errors checked)")
+		require.Contains(t, c.mustRun("rollout start checkout --template pages --yes"), "site (page errors checked)")
 	})
 }
 

@@ -24,7 +24,8 @@ import (
 
 // startServerWithMemoryLimit starts the server "a" with a config of 40 kB.
 func (f *fleet) startServerWithMemoryLimit() *limit.Memory {
-	f.node.PutFlagJSON(f.t, fmt.Sprintf(`{"key":"prices","kind":"config","type":"object","value":{"text":%q}}`, strings.Repeat("x", 40_000)))
+	f.node.PutFlagJSON(f.t,
+		fmt.Sprintf(`{"key":"prices","kind":"config","type":"object","value":{"text":%q}}`, strings.Repeat("x", 40_000)))
 	previous := debug.SetMemoryLimit(8 << 30)
 	memory := limit.NewMemory()
 	debug.SetMemoryLimit(previous)
@@ -103,7 +104,8 @@ func TestServer_KillsDoNotWaitForResponseMemory(t *testing.T) {
 		f.node.Write(t, fsm.Kill{Scope: apitest.DevScope, Key: "checkout"})
 		require.True(t, watch.Receive())
 		require.Equal(t, "checkout", watch.Msg().GetEvaluations()[0].GetKey())
-		response, err := f.network.httpClient.Post("http://a/ofrep/v1/evaluate/flags/checkout", "application/json", strings.NewReader("{}"))
+		response, err := f.network.httpClient.Post("http://a/ofrep/v1/evaluate/flags/checkout",
+			"application/json", strings.NewReader("{}"))
 		require.NoError(t, err)
 		require.NoError(t, response.Body.Close())
 		require.Equal(t, http.StatusOK, response.StatusCode)

@@ -21,7 +21,8 @@ import (
 // started, it aborts the connection instead, so that the client cannot mistake a truncated response for a complete one.
 func (s *Server) serveRecovered(h http.Handler, w http.ResponseWriter, r *http.Request) {
 	out, r := limit.WithDeadlines(w, r)
-	if out.Response = s.cfg.Memory.NewResponse(); out.Response != nil {
+	out.Response = s.cfg.Memory.NewResponse()
+	if out.Response != nil {
 		defer out.Response.Release()
 		r = r.WithContext(limit.WithResponse(r.Context(), out.Response))
 	}

@@ -56,7 +56,8 @@ func (r *response) finish() {
 		r.done()
 		r.body, r.own, r.done = r.own, nil, nil
 	}
-	if r.pieces = [2][]byte{}; cap(r.body) > maxKeptBody {
+	r.pieces = [2][]byte{}
+	if cap(r.body) > maxKeptBody {
 		r.body = nil
 	}
 }

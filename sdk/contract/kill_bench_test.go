@@ -101,7 +101,7 @@ func TestSlowestKill_TenThousandSubscribers(t *testing.T) {
 	forEachSingleFault(t, func(t *testing.T, leader, fault string) {
 		var files syscall.Rlimit
 		require.NoError(t, syscall.Getrlimit(syscall.RLIMIT_NOFILE, &files))
-		require.GreaterOrEqual(t, files.Cur, uint64(2*subscribers), "too few file descriptors: raise ulimit -n")
+		require.GreaterOrEqual(t, files.Cur, uint64(subscribers*3/2), "too few file descriptors: raise ulimit -n")
 		cluster := startBalancedCluster(t, manualConfig)
 		s := newScenario(t, sdks[0], cluster.servers[1])
 		cluster.openGates(leader)

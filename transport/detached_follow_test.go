@@ -82,6 +82,13 @@ func TestFastFollow_MatchesConnectHandler(t *testing.T) {
 				general, _, stopGeneral := apitest.StartInMemoryServer(t, n, apitest.WithAuth,
 					func(c *transport.Config) { c.NoFastPath = true })
 				fast, _, stopFast := apitest.StartInMemoryServer(t, n, apitest.WithAuth)
+				if c.revoke { // a stream of another feed starts the checks of tokens, so that they do not coincide with the marks
+					for _, web := range []*http.Client{general, fast} {
+						other, _ := openRawFollowStream(t, web, c.version, token, &hoistv1.FollowRequest{Form: 2})
+						defer func() { <-other }()
+					}
+					time.Sleep(330 * time.Millisecond)
+				}
 				want, _ := openRawFollowStream(t, general, c.version, token, c.request)
 				got, closes := openRawFollowStream(t, fast, c.version, token, c.request)
 				require.Equal(t, c.closes, closes)

@@ -127,7 +127,8 @@ func (a *lateAttempts) recordMark(mark *hoistv1.Progress) {
 		return
 	}
 	a.notBefore = time.Time{}
-	if a.timelyMarks++; a.timelyMarks >= settledMarks {
+	a.timelyMarks++
+	if a.timelyMarks >= settledMarks {
 		a.attempts = 0
 	}
 }

@@ -184,7 +184,8 @@ func (s *search) accept(ctx context.Context, result attemptResult) bool {
 		if result.mark != nil {
 			r.lateAttempts.recordMark(result.mark)
 		}
-		if s.tried[attempt.node] = true; len(s.tried) == len(r.nodes) {
+		s.tried[attempt.node] = true
+		if len(s.tried) == len(r.nodes) {
 			r.markSynced()
 		}
 	} else if ctx.Err() == nil {

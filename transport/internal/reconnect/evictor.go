@@ -48,7 +48,9 @@ func (e *Evictor) ForStream() (shouldEvict func() bool) {
 }
 
 // ShouldClose reports whether the connection of a stream that ends by itself must close. A true result counts towards the slow pace.
-func (e *Evictor) ShouldClose() bool { return e.Age() > StaleAfter && e.returns.allow(returnsPerSecond) }
+func (e *Evictor) ShouldClose() bool {
+	return e.Age() > StaleAfter && e.returns.allow(returnsPerSecond)
+}
 
 // NextCheck returns when to check a stream that has no heartbeat of its own.
 func (e *Evictor) NextCheck() time.Time {

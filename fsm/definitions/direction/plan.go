@@ -3,27 +3,29 @@ package direction
 import (
 	"fmt"
 	"slices"
+	"strings"
 
 	"github.com/go-json-experiment/json"
 
 	"github.com/hoistflags/hoist/evaluator"
+	"github.com/hoistflags/hoist/fsm/definitions/exposure"
 	"github.com/hoistflags/hoist/fsm/model"
 )
 
 // Plan holds the directions of one planned step: its moves by flag and by rollout target. The state machine stores its encoding, and never
 // reads it. A default or rule whose forecast was partial has no entry.
-type Plan map[string]map[string][]Move
+type Plan map[string]map[string][]exposure.Move
 
 // Add records the moves of a step in a default or rule. While a flag stays disabled no user loses anything, so only gains count.
 func (p Plan) Add(before, after *evaluator.Flag, target string) {
-	moves := slices.DeleteFunc(Moves(before, after, target), func(m Move) bool {
+	moves := slices.DeleteFunc(Moves(before, after, target), func(m exposure.Move) bool {
 		return !before.Enabled && !after.Enabled && m.To == after.Off
 	})
 	if len(moves) == 0 {
 		return
 	}
 	if p[after.Key] == nil {
-		p[after.Key] = map[string][]Move{}
+		p[after.Key] = map[string][]exposure.Move{}
 	}
 	p[after.Key][target] = append(p[after.Key][target], moves...)
 }
@@ -86,8 +88,16 @@ func withEffect(f *evaluator.Flag, target string, effect *model.Effect) *evaluat
 
 // Reversal returns why an overtaken step does not run, as the end of a sentence that begins with the step.
 func Reversal(before, after *evaluator.Flag, target string) string {
-	if slices.ContainsFunc(Moves(before, after, target), func(m Move) bool { return m.To == after.Off }) {
-		return fmt.Sprintf("was planned as a raise of the %s, but would now take the feature from users", target)
+	if slices.ContainsFunc(Moves(before, after, target), func(m exposure.Move) bool { return m.To == after.Off }) {
+		return fmt.Sprintf("was planned as a raise of %s, but would now take the feature from users", Name(target))
 	}
-	return fmt.Sprintf("would now move users of the %s in the opposite direction from the planned one", target)
+	return fmt.Sprintf("would now move users of %s in the opposite direction from the planned one", Name(target))
+}
+
+// Name returns "the default", or a name such as "rule pilot".
+func Name(target string) string {
+	if id, isRule := strings.CutPrefix(target, model.TargetRule); isRule {
+		return "rule " + id
+	}
+	return "the " + target
 }

@@ -39,7 +39,7 @@ func (e *Effect) AddedSince(earlier *Effect) string {
 	added := l.subtract(shown, shownBefore, now)
 	added = append(added, l.subtract(changed, slices.Concat(changedBefore, added), now)...)
 	text, err := l.encode(added, l.subtract(e.removals(l, plan), earlier.removals(l, earlierPlan), 0))
-	if len(added) == 0 || err != nil || l.hasFailed {
+	if len(added) == 0 || err != nil || l.HasFailed {
 		return ""
 	}
 	return text

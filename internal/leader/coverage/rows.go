@@ -5,15 +5,23 @@ import (
 	"math"
 	"slices"
 
-	"github.com/hoistflags/hoist/evaluator"
+	"github.com/hoistflags/hoist/fsm/definitions/exposure"
 	"github.com/hoistflags/hoist/internal/explain/effect"
 )
 
+// lists makes the diagrams of rows.
+type lists struct {
+	*exposure.Lists
+	byField bool // the edit of an object has a result for each field
+}
+
+func newLists(maxListed int) *lists { return &lists{Lists: exposure.NewLists(maxListed)} }
+
 // period is the results of some users during [Start, End), in unix ms. A zero End means that it does not end.
 type period struct {
-	Start   int64   `json:"s,omitzero"`
-	End     int64   `json:"e,omitzero"`
-	Results diagram `json:"r"`
+	Start   int64            `json:"s,omitzero"`
+	End     int64            `json:"e,omitzero"`
+	Results exposure.Diagram `json:"r"`
 }
 
 func (p period) end() int64 { return cmp.Or(p.End, math.MaxInt64) }
@@ -28,49 +36,49 @@ type flagRows struct {
 
 // rowsOf returns the results that a request's approval must cover, and the results that its effect shows. DESIGN.md defines both.
 func rowsOf(l *lists, plan []effect.FlagPlan, hasStartTime bool) (changed, shown []flagRows) {
-	translators := map[effect.Stage][2]*translator{}
+	translators := map[effect.Stage][2]*exposure.Translator{}
 	for _, f := range plan {
 		empty := flagRows{Key: f.Key, Recurrences: f.Recurrences}
 		c, s, stayOff := empty, empty, empty
 		for _, timeline := range f.Timelines {
-			rows, endedByOthers := none, none
+			rows, endedByOthers := exposure.None, exposure.None
 			for _, stage := range timeline {
 				sides, ok := translators[stage.Stage]
 				if !ok {
-					sides = [2]*translator{newTranslator(l, stage.Before, stage.After), newTranslator(l, stage.After, stage.Before)}
+					sides = [2]*exposure.Translator{l.Translator(stage.Before, stage.After), l.Translator(stage.After, stage.Before)}
 					translators[stage.Stage] = sides
 				}
-				after := sides[1].translateFlag(f.Key).results
-				off := sides[1].offResults(f.Key)
-				difference := l.combine(differing, after, sides[0].translateFlag(f.Key).results)
+				after := sides[1].TranslateFlag(f.Key).Results
+				off := sides[1].OffResults(f.Key)
+				difference := l.Combine(exposure.Differing, after, sides[0].TranslateFlag(f.Key).Results)
 				if stage.Final != nil {
-					difference = l.combine(agreeing, difference, newTranslator(l, stage.Final, stage.Before).translateFlag(f.Key).results)
+					difference = l.Combine(exposure.Agreeing, difference, l.Translator(stage.Final, stage.Before).TranslateFlag(f.Key).Results)
 				}
-				if endedByOthers = l.combine(agreeing, after, endedByOthers); stage.Prior != nil {
-					prior := newTranslator(l, stage.Prior, stage.After).translateFlag(f.Key).results
-					endedByOthers = l.combine(orElse, endedByOthers, l.combine(differing, off, prior))
+				if endedByOthers = l.Combine(exposure.Agreeing, after, endedByOthers); stage.Prior != nil {
+					prior := l.Translator(stage.Prior, stage.After).TranslateFlag(f.Key).Results
+					endedByOthers = l.Combine(exposure.OrElse, endedByOthers, l.Combine(exposure.Differing, off, prior))
 				}
 				named := after
-				if l.combine(unless, difference, off) == none { // the approval of a reduction is not the approval of a launch
+				if l.Combine(exposure.Unless, difference, off) == exposure.None { // the approval of a reduction is not the approval of a launch
 					named = off
 				}
-				parts := []diagram{difference, l.combine(agreeing, after, rows)}
+				parts := []exposure.Diagram{difference, l.Combine(exposure.Agreeing, after, rows)}
 				for _, a := range stage.Audiences {
-					parts = append(parts, l.combine(where, named, sides[1].audience(a)))
+					parts = append(parts, l.Combine(exposure.Where, named, audience(sides[1], a)))
 				}
-				rows = l.first(parts)
-				needed := l.combine(unless, difference, endedByOthers)
-				for _, edit := range objectEdits(sides[0], sides[1], f.Key) {
+				rows = l.First(parts)
+				needed := l.Combine(exposure.Unless, difference, endedByOthers)
+				for _, edit := range l.objectEdits(sides[0], sides[1], f.Key) {
 					for _, field := range edit.fields {
-						c.add(period{stage.Start, stage.End, l.combine(where, field, l.combine(where, needed, edit.users))})
-						s.add(period{stage.Start, stage.End, l.combine(where, field, l.combine(agreeing, rows, edit.result))})
+						c.add(period{stage.Start, stage.End, l.Combine(exposure.Where, field, l.Combine(exposure.Where, needed, edit.users))})
+						s.add(period{stage.Start, stage.End, l.Combine(exposure.Where, field, l.Combine(exposure.Agreeing, rows, edit.result))})
 					}
-					needed = l.combine(unless, needed, edit.users)
+					needed = l.Combine(exposure.Unless, needed, edit.users)
 				}
 				c.add(period{stage.Start, stage.End, needed})
 				s.add(period{stage.Start, stage.End, rows})
 				stayOff.add(period{stage.Start, stage.End, off})
-				stayOff.add(period{stage.Start, stage.End, l.combine(where, sides[1].result("", nil), off)}) // see offResults
+				stayOff.add(period{stage.Start, stage.End, l.Combine(exposure.Where, sides[1].Result("", nil), off)}) // see offResults
 			}
 		}
 		if !s.hasResults() && hasStartTime {
@@ -84,7 +92,7 @@ func rowsOf(l *lists, plan []effect.FlagPlan, hasStartTime bool) (changed, shown
 }
 
 func (f *flagRows) hasResults() bool {
-	return slices.ContainsFunc(f.Periods, func(p period) bool { return p.Results != none })
+	return slices.ContainsFunc(f.Periods, func(p period) bool { return p.Results != exposure.None })
 }
 
 func (f *flagRows) add(p period) {
@@ -94,16 +102,16 @@ func (f *flagRows) add(p period) {
 }
 
 // audience returns the condition that a row names a user.
-func (t *translator) audience(a effect.Audience) diagram {
-	d := t.matchAll(a.Clauses)
+func audience(t *exposure.Translator, a effect.Audience) exposure.Diagram {
+	d := t.MatchAll(a.Clauses)
 	for _, exception := range a.Exceptions {
-		d = t.combine(unless, d, t.matchAll(exception))
+		d = t.Combine(exposure.Unless, d, t.MatchAll(exception))
 	}
 	return d
 }
 
 // uncoveredFlags returns the keys of the flags that have a result in rows, at some time from now on, that shown lacks.
-func (b *builder) uncoveredFlags(rows, shown []flagRows, now int64) (keys []string) {
+func (l *lists) uncoveredFlags(rows, shown []flagRows, now int64) (keys []string) {
 	for _, f := range rows {
 		var known flagRows
 		if at := slices.IndexFunc(shown, func(other flagRows) bool { return other.Key == f.Key }); at >= 0 {
@@ -111,7 +119,7 @@ func (b *builder) uncoveredFlags(rows, shown []flagRows, now int64) (keys []stri
 		}
 		// With other recurring schedules, a result that was shown for some hours may be served at any hour.
 		needsAll := known.Recurrences != "" && known.Recurrences != f.Recurrences
-		if slices.ContainsFunc(f.Periods, func(p period) bool { return !b.isCovered(p, known.Periods, now, needsAll) }) {
+		if slices.ContainsFunc(f.Periods, func(p period) bool { return !l.isCovered(p, known.Periods, now, needsAll) }) {
 			keys = append(keys, f.Key)
 		}
 	}
@@ -119,20 +127,20 @@ func (b *builder) uncoveredFlags(rows, shown []flagRows, now int64) (keys []stri
 }
 
 // isCovered reports whether each result of p is in one of the shown periods at each time, or in all of them if needsAll is set.
-func (b *builder) isCovered(p period, shown []period, now int64, needsAll bool) bool {
+func (l *lists) isCovered(p period, shown []period, now int64, needsAll bool) bool {
 	lacksResult := func(s period) bool {
-		return max(p.Start, s.Start, now) < min(p.end(), s.end()) && !b.isEmpty(b.combine(differing, p.Results, s.Results))
+		return max(p.Start, s.Start, now) < min(p.end(), s.end()) && !l.IsEmpty(l.Combine(exposure.Differing, p.Results, s.Results))
 	}
-	return !(needsAll && slices.ContainsFunc(shown, lacksResult)) && len(b.remainder(p, shown, now)) == 0
+	return !(needsAll && slices.ContainsFunc(shown, lacksResult)) && len(l.remainder(p, shown, now)) == 0
 }
 
 // remainder returns the results of p, from now on, that none of the known periods has at the same time.
-func (b *builder) remainder(p period, known []period, now int64) (rest []period) {
+func (l *lists) remainder(p period, known []period, now int64) (rest []period) {
 	for at := max(p.Start, now); at < p.end(); {
 		part := period{at, p.End, p.Results}
 		for _, k := range known {
 			if k.Start <= at && at < k.end() {
-				part.Results = b.combine(differing, part.Results, k.Results)
+				part.Results = l.Combine(exposure.Differing, part.Results, k.Results)
 			}
 			for _, boundary := range []int64{k.Start, k.End} {
 				if boundary > at && boundary < part.end() {
@@ -142,7 +150,7 @@ func (b *builder) remainder(p period, known []period, now int64) (rest []period)
 		}
 		if last := len(rest) - 1; last >= 0 && rest[last].End == at && rest[last].Results == part.Results {
 			rest[last].End = part.End
-		} else if !b.isEmpty(part.Results) {
+		} else if !l.IsEmpty(part.Results) {
 			rest = append(rest, part)
 		}
 		at = part.end()
@@ -151,7 +159,7 @@ func (b *builder) remainder(p period, known []period, now int64) (rest []period)
 }
 
 // subtract returns the rows, from now on, that known lacks. Known rows count only under the same recurring schedules.
-func (b *builder) subtract(rows, known []flagRows, now int64) (rest []flagRows) {
+func (l *lists) subtract(rows, known []flagRows, now int64) (rest []flagRows) {
 	for _, f := range rows {
 		var periods, left []period
 		for _, k := range known {
@@ -160,7 +168,7 @@ func (b *builder) subtract(rows, known []flagRows, now int64) (rest []flagRows) 
 			}
 		}
 		for _, p := range f.Periods {
-			left = append(left, b.remainder(p, periods, now)...)
+			left = append(left, l.remainder(p, periods, now)...)
 		}
 		f.Periods = left
 		if len(left) > 0 {
@@ -168,33 +176,4 @@ func (b *builder) subtract(rows, known []flagRows, now int64) (rest []flagRows) 
 		}
 	}
 	return rest
-}
-
-// isEmpty reports whether a diagram has no result for any user. It computes the buckets of the users whom the diagram lists.
-func (b *builder) isEmpty(d diagram) bool {
-	for ; b.nodes[d].variable == 0; d = b.nodes[d].low {
-		if b.hasResult(b.nodes[d].high, b.nodes[d].value, map[diagram]bool{}) {
-			return false
-		}
-	}
-	return d == none
-}
-
-// hasResult reports whether a diagram may have a result for the user with a targeting key. It skips the nodes in visited.
-func (b *builder) hasResult(d diagram, key string, visited map[diagram]bool) bool {
-	n := b.nodes[d]
-	if n.variable == leafVariable || visited[d] {
-		return n.variable == leafVariable && d != none
-	}
-	visited[d] = true
-	mayPass, mayFail := true, true
-	switch v := b.variables[n.variable]; {
-	case v.Name != targetingKey || v.IsAbstract || v.Hash != evaluator.HashMurmur3 || key == "":
-	case v.Kind == usableVariable:
-		mayFail = false
-	case v.Kind == bucketVariable:
-		mayPass = hashText(uint64(evaluator.HashPosition(v.Hash, v.Salt, key))) < n.value
-		mayFail = !mayPass
-	}
-	return mayPass && b.hasResult(n.high, key, visited) || mayFail && b.hasResult(n.low, key, visited)
 }

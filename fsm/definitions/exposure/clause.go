@@ -1,4 +1,4 @@
-package coverage
+package exposure
 
 import (
 	"math"
@@ -11,17 +11,20 @@ import (
 	"github.com/hoistflags/hoist/evaluator"
 )
 
-// matchAll returns the condition that a user matches all clauses.
-func (t *translator) matchAll(clauses []evaluator.Clause) diagram {
-	d := yes
+// MatchAll returns the condition that a user matches all clauses.
+func (t *Translator) MatchAll(clauses []evaluator.Clause) Diagram {
+	d := Yes
+	if t.isCoarse {
+		d, clauses = t.coarseFact(clauses)
+	}
 	for _, c := range clauses {
-		d = t.combine(where, d, t.match(c))
+		d = t.Combine(Where, d, t.match(c))
 	}
 	return d
 }
 
 // match returns the condition that a user matches a clause.
-func (t *translator) match(c evaluator.Clause) diagram {
+func (t *Translator) match(c evaluator.Clause) Diagram {
 	negate, ifMissing := c.Negate, c.IfMissing
 	c.Negate, c.IfMissing = false, false
 	hit := t.hit(c)
@@ -29,20 +32,22 @@ func (t *translator) match(c evaluator.Clause) diagram {
 	case negate && ifMissing:
 		return t.not(hit)
 	case negate:
-		return t.combine(unless, t.usable(c), hit)
+		return t.Combine(Unless, t.usable(c), hit)
 	case ifMissing:
-		return t.combine(orElse, hit, t.not(t.usable(c)))
+		return t.Combine(OrElse, hit, t.not(t.usable(c)))
 	}
 	return hit
 }
 
 // usable returns the condition that the comparison of a clause takes place, so that its ifMissing does not apply.
-func (t *translator) usable(c evaluator.Clause) diagram {
+func (t *Translator) usable(c evaluator.Clause) Diagram {
 	switch c.Operator {
 	case evaluator.OpSegment, evaluator.OpAny, evaluator.OpAll, evaluator.OpExists:
-		return yes
+		return Yes
 	case evaluator.OpPrerequisite:
-		return t.serves(c.Attribute, func(v evaluator.Variant) bool { return v.Value != nil })
+		if t.servedFlag != nil {
+			return t.serves(c.Attribute, func(v evaluator.Variant) bool { return v.Value != nil })
+		}
 	case evaluator.OpIn:
 		if c.As == "" {
 			c.Values = nil
@@ -52,13 +57,13 @@ func (t *translator) usable(c evaluator.Clause) diagram {
 }
 
 // hit returns the condition that a user matches a clause without negate and ifMissing.
-func (t *translator) hit(c evaluator.Clause) diagram {
+func (t *Translator) hit(c evaluator.Clause) Diagram {
 	keys, areStrings := stringsOf(c.Values)
 	isKey := c.Attribute == targetingKey && c.As == "" && !c.Coerce && !c.IgnoreCase && areStrings
-	var parts []diagram
+	var parts []Diagram
 	switch {
 	case c.Operator == evaluator.OpAll:
-		return t.matchAll(c.Clauses)
+		return t.MatchAll(c.Clauses)
 	case c.Operator == evaluator.OpAny:
 		for _, inner := range c.Clauses {
 			parts = append(parts, t.match(inner))
@@ -67,7 +72,7 @@ func (t *translator) hit(c evaluator.Clause) diagram {
 		for _, key := range keys {
 			parts = append(parts, t.member(key))
 		}
-	case c.Operator == evaluator.OpPrerequisite:
+	case c.Operator == evaluator.OpPrerequisite && t.servedFlag != nil:
 		return t.serves(c.Attribute, func(v evaluator.Variant) bool { return v.Value != nil && slices.Contains(keys, v.Key) })
 	case c.Operator == evaluator.OpIn && isKey:
 		return t.listed(targetingKey, keys)
@@ -75,33 +80,33 @@ func (t *translator) hit(c evaluator.Clause) diagram {
 		usable, bucket := t.bucketing(c.Attribute, c.Salt, c.Hash)
 		for _, text := range keys {
 			from, to := t.shareRange(text)
-			parts = append(parts, t.combine(where, usable, t.between(bucket, from, to)))
+			parts = append(parts, t.Combine(Where, usable, t.between(bucket, from, to)))
 		}
-	case len(c.Values) == 0 || len(c.Values) > t.maxListed || c.Operator == evaluator.OpModulo: // the operands of modulo are a pair
+	case len(c.Values) == 0 || len(c.Values) > t.MaxListed || c.Operator == evaluator.OpModulo: // the operands of modulo are a pair
 		return t.fact(t.clauseName(c))
 	default: // an attribute can be a list, so its values do not exclude each other
 		for _, v := range c.Values {
 			one := c
 			one.Values = []evaluator.Value{v}
-			parts = append(parts, t.fact(t.clauseName(one)))
+			parts = append(parts, t.comparison(one))
 		}
 	}
-	return t.first(parts)
+	return t.First(parts)
 }
 
-func (b *builder) fact(name string) diagram {
+func (b *Builder) fact(name string) Diagram {
 	return b.test(variable{Kind: opaqueVariable, Name: shortened(name)}, "")
 }
 
 // clauseName identifies a clause. The order of the values of an in clause does not matter.
-func (t *translator) clauseName(c evaluator.Clause) string {
+func (t *Translator) clauseName(c evaluator.Clause) string {
 	if c.Operator == evaluator.OpIn && len(c.Values) > 1 {
 		c.Values = slices.SortedFunc(slices.Values(c.Values), func(a, b evaluator.Value) int {
 			return slices.Compare(a.AppendJSON(nil), b.AppendJSON(nil))
 		})
 	}
 	text, err := json.Marshal(c)
-	t.hasFailed = t.hasFailed || err != nil
+	t.HasFailed = t.HasFailed || err != nil
 	return string(text)
 }
 
@@ -116,11 +121,11 @@ func stringsOf(values []evaluator.Value) (keys []string, areStrings bool) {
 }
 
 // shareRange returns the hashes that a value of a share clause selects, such as 20% or 20-45.5%.
-func (t *translator) shareRange(text string) (from, to uint64) {
+func (t *Translator) shareRange(text string) (from, to uint64) {
 	const units = 100_000
 	position := func(percent string) uint64 {
 		p, err := strconv.ParseFloat(percent, 64)
-		t.hasFailed = t.hasFailed || err != nil
+		t.HasFailed = t.HasFailed || err != nil
 		return (uint64(math.Round(p*units/100))*hashSpace + units - 1) / units
 	}
 	first, last, isRange := strings.Cut(strings.TrimSuffix(text, "%"), "-")

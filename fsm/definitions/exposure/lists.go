@@ -1,4 +1,4 @@
-package coverage
+package exposure
 
 import (
 	"cmp"
@@ -10,11 +10,13 @@ import (
 	"github.com/hoistflags/hoist/evaluator"
 )
 
-// lists makes the conditions for lists of keys. A long list is one opaque fact, which its content names.
-type lists struct {
-	*builder
-	maxListed int  // the length up to which a list is tested key by key
-	byField   bool // the edit of an object has a result for each field
+// Lists makes the conditions for lists of keys. A long list is one opaque fact, which its content names.
+type Lists struct {
+	*Builder
+	MaxListed int // the length up to which a list is tested key by key
+
+	isCoarse   bool                   // the plain clauses of a rule are one fact
+	thresholds map[string][]threshold // by the name of their clause without its value; nil if thresholds imply nothing
 
 	decoded map[*evaluator.CompiledSegment]*evaluator.Segment // with sorted lists
 	paired  map[[2]*evaluator.CompiledSegment]segmentLists
@@ -22,18 +24,19 @@ type lists struct {
 
 // segmentLists is a segment whose lists are conditions.
 type segmentLists struct {
-	included, excluded diagram
+	included, excluded Diagram
 	rules              []evaluator.SegmentRule
 }
 
-func newLists(maxListed int) *lists {
-	return &lists{builder: newBuilder(), maxListed: maxListed,
+// NewLists returns an empty builder that tests lists of up to maxListed keys one by one.
+func NewLists(maxListed int) *Lists {
+	return &Lists{Builder: newBuilder(), MaxListed: maxListed,
 		decoded: map[*evaluator.CompiledSegment]*evaluator.Segment{}, paired: map[[2]*evaluator.CompiledSegment]segmentLists{}}
 }
 
 // listed returns the condition that an attribute is one of the keys.
-func (l *lists) listed(attribute string, keys []string) diagram {
-	if len(keys) <= l.maxListed {
+func (l *Lists) listed(attribute string, keys []string) Diagram {
+	if len(keys) <= l.MaxListed {
 		return l.oneOf(attribute, keys)
 	}
 	if !slices.IsSorted(keys) {
@@ -49,7 +52,7 @@ func (l *lists) listed(attribute string, keys []string) diagram {
 }
 
 // listsOf returns the lists of a segment. other is the segment on the other side of the request, or nil.
-func (l *lists) listsOf(own, other *evaluator.CompiledSegment) segmentLists {
+func (l *Lists) listsOf(own, other *evaluator.CompiledSegment) segmentLists {
 	pair := [2]*evaluator.CompiledSegment{own, other}
 	if known, ok := l.paired[pair]; ok {
 		return known
@@ -64,8 +67,8 @@ func (l *lists) listsOf(own, other *evaluator.CompiledSegment) segmentLists {
 
 // edited is listed for a sorted list that the request may edit. The keys that both sides have are a list of their own, so the two sides
 // differ in exactly the edited keys, however long the list is.
-func (l *lists) edited(attribute string, own, other []string) diagram {
-	if max(len(own), len(other)) <= l.maxListed {
+func (l *Lists) edited(attribute string, own, other []string) Diagram {
+	if max(len(own), len(other)) <= l.MaxListed {
 		return l.oneOf(attribute, own)
 	}
 	var common, added, removed []string
@@ -79,17 +82,17 @@ func (l *lists) edited(attribute string, own, other []string) diagram {
 			removed, other = append(removed, other[0]), other[1:]
 		}
 	}
-	kept := l.combine(unless, l.listed(attribute, common), l.listed(attribute, append(removed, other...)))
-	return l.combine(orElse, l.listed(attribute, append(added, own...)), kept)
+	kept := l.Combine(Unless, l.listed(attribute, common), l.listed(attribute, append(removed, other...)))
+	return l.Combine(OrElse, l.listed(attribute, append(added, own...)), kept)
 }
 
-func (l *lists) decode(compiled *evaluator.CompiledSegment) *evaluator.Segment {
+func (l *Lists) decode(compiled *evaluator.CompiledSegment) *evaluator.Segment {
 	if s := l.decoded[compiled]; s != nil {
 		return s
 	}
 	s, err := evaluator.SegmentOf(compiled.Record())
 	if err != nil {
-		l.hasFailed, s = true, &evaluator.Segment{}
+		l.HasFailed, s = true, &evaluator.Segment{}
 	}
 	slices.Sort(s.Include)
 	slices.Sort(s.Exclude)
@@ -106,4 +109,41 @@ func shortened(name string) string {
 	}
 	sum := sha256.Sum256([]byte(name))
 	return "#" + base64.RawURLEncoding.EncodeToString(sum[:])
+}
+
+// WithCommonKeys returns a snapshot whose long segments list only the keys that all versions of them have. As the other side of each
+// version, it leaves exactly the edited keys to be compared.
+func (l *Lists) WithCommonKeys(all []*evaluator.Snapshot) *evaluator.Snapshot {
+	changes := evaluator.Changes{Revision: all[0].Revision() + 1}
+	for _, first := range all[0].Segments() {
+		var versions []*evaluator.CompiledSegment
+		for _, s := range all {
+			if own, _, ok := s.Segment(first.Key()); ok && !slices.Contains(versions, own) {
+				versions = append(versions, own)
+			}
+		}
+		if len(versions) == 1 {
+			continue
+		}
+		common := *l.decode(first)
+		for _, other := range versions[1:] {
+			common.Include = intersect(common.Include, l.decode(other).Include)
+			common.Exclude = intersect(common.Exclude, l.decode(other).Exclude)
+		}
+		compiled, err := evaluator.CompileSegment(&common)
+		if err != nil {
+			l.HasFailed = true
+			continue
+		}
+		changes.Segments = append(changes.Segments, compiled)
+	}
+	return all[0].With(changes)
+}
+
+// intersect returns the keys that two sorted lists share.
+func intersect(a, b []string) []string {
+	return slices.DeleteFunc(slices.Clone(a), func(key string) bool {
+		_, found := slices.BinarySearch(b, key)
+		return !found
+	})
 }

@@ -17,15 +17,19 @@ import (
 // catchUpFromServer applies the frames that a server with the given snapshot sends to a subscriber at revision from. It returns the number
 // of member edits among them.
 func (a *assembly) catchUpFromServer(t *testing.T, server *evaluator.Snapshot, from uint64, permission bool) (edits int) {
+	return a.follow(t, server, stream.Request{
+		At: stream.Position{Epoch: a.epoch, Revision: from}, SchemaVersion: evaluator.NewestSchemaVersion, MemberEdits: permission,
+	})
+}
+
+func (a *assembly) follow(t *testing.T, server *evaluator.Snapshot, request stream.Request) (edits int) {
 	hub := stream.NewHub(stream.Config{
 		Live:    func(string, string) (*evaluator.Live, bool) { return evaluator.NewLive(server), true },
 		Applied: func(string, string) uint64 { return server.Revision() },
 		Age:     func(string, string) time.Duration { return 0 },
 	})
 	defer hub.Close()
-	cursor, err := hub.Follow(t.Context(), stream.Request{
-		At: stream.Position{Epoch: a.epoch, Revision: from}, SchemaVersion: evaluator.NewestSchemaVersion, MemberEdits: permission,
-	})
+	cursor, err := hub.Follow(t.Context(), request)
 	require.NoError(t, err)
 	for {
 		frame, err := cursor.Next(t.Context())
@@ -102,4 +106,18 @@ func TestMemberEdits_MismatchRequiresSnapshot(t *testing.T) {
 			new(*gapError))
 		require.Same(t, before, a.snapshot)
 	}
+}
+
+func TestMemberEdits_ReachSubscribersOfThePreviousSchemaVersion(t *testing.T) {
+	a, before := assembly{snapshot: evaluator.EmptySnapshot("")}, snapshotWithLongSegment(t)
+	request := stream.Request{SchemaVersion: evaluator.NewestSchemaVersion - 1, MemberEdits: true}
+	a.follow(t, before, request)
+
+	long, _, _ := before.Segment("long")
+	after := before.With(evaluator.Changes{Revision: 2, Members: []evaluator.MemberEdit{long.Plan([]string{"new"}, nil)}})
+	request.At = stream.Position{Epoch: a.epoch, Revision: a.revision}
+	require.Equal(t, 1, a.follow(t, after, request))
+	want, _, _ := after.Segment("long")
+	have, _, _ := a.snapshot.Segment("long")
+	require.Equal(t, string(want.Record()), string(have.Record()))
 }

@@ -82,8 +82,8 @@ func encodeDifference(s *view, d evaluator.Difference, memberEdits bool) ([]*Fra
 	var frames []*Frame
 	var failed error
 	var edits []*hoistv1.MemberEdit
-	if memberEdits {
-		edits, d.Segments = editsOf(s.Snapshot, d)
+	if d = s.addDependents(d); memberEdits {
+		edits, d.Segments = editsOf(s, d)
 	}
 	gone := removals(d)
 	p := packer{emit: func(records []*hoistv1.Record, last bool) {
@@ -98,17 +98,16 @@ func encodeDifference(s *view, d evaluator.Difference, memberEdits bool) ([]*Fra
 		failed = firstError(failed, err)
 		frames = append(frames, frame)
 	}}
-	d = s.addDependents(d)
 	s.pack(&p, d.Flags, d.Segments, d.From)
 	p.flush(true)
 	return frames, failed
 }
 
 // editsOf splits a difference's segments into those sent as member edits, up to maxEditsSize, and those sent in full.
-func editsOf(s *evaluator.Snapshot, d evaluator.Difference) (edits []*hoistv1.MemberEdit, whole []*evaluator.CompiledSegment) {
+func editsOf(s *view, d evaluator.Difference) (edits []*hoistv1.MemberEdit, whole []*evaluator.CompiledSegment) {
 	remaining := maxEditsSize
 	for _, g := range d.Segments {
-		if _, added := slices.BinarySearch(d.AddedSegments, g.Key()); added {
+		if _, added := slices.BinarySearch(d.AddedSegments, g.Key()); added || s.mayHaveLacked(g) {
 			whole = append(whole, g)
 			continue
 		}

@@ -91,7 +91,7 @@ type Request struct {
 type feedKey struct {
 	tenant, environment string
 	schemaVersion       int
-	memberEdits         bool            // only with the newest format, since other subscribers may lack the segment
+	memberEdits         bool
 	filtered            *evaluator.Live // Request.Filtered
 	owners              bool
 }
@@ -130,7 +130,7 @@ func (h *Hub) Follow(ctx context.Context, r Request) (*Cursor, error) {
 		r.Tenant,
 		r.Environment,
 		schemaVersionOf(r.SchemaVersion),
-		r.MemberEdits && schemaVersionOf(r.SchemaVersion) == evaluator.NewestSchemaVersion,
+		r.MemberEdits,
 		r.Filtered,
 		r.Owners,
 	}

@@ -54,6 +54,11 @@ func (v *view) readsAll() bool { return v.schemaVersion >= evaluator.NewestSchem
 
 func (v *view) reads(schemaVersion int) bool { return schemaVersion <= v.schemaVersion }
 
+// mayHaveLacked reports whether a segment may have been withheld from the subscribers, although only its members have changed since.
+func (v *view) mayHaveLacked(g *evaluator.CompiledSegment) bool {
+	return !v.readsAll() && (!v.reads(g.SchemaVersion()) || len(g.References().Segments) > 0)
+}
+
 func (v *view) flag(f *evaluator.Compiled) closure {
 	_, revision, _ := v.Flag(f.Key())
 	return v.flagAt(f, revision)

@@ -77,7 +77,7 @@ func TestAmend_RestartsNoSchedule(t *testing.T) {
 		{launch, "run backup disable", "ended", "off"},
 		{permanent, "backup run disable", "paused", "off"},
 		{window, "run backup delete", "paused", "off"},
-		{sale, "run backup delete", "suspended", "off"},
+		{sale, "run backup delete", "held", "off"},
 		{window, "run backup pause", "paused", "on"},
 		{end, "backup run", "waiting", "on"},
 		{end, "backup delete", "paused", "on"},

@@ -172,6 +172,7 @@ func TestRollback_LaterEditInvalidatesApproval(t *testing.T) {
 // An approved unkill applies to the kill that its approvers saw, not to a later one.
 func TestUnkill_InChangeRequestConflictsWithLaterKill(t *testing.T) {
 	n := newNode(t)
+	n.holdsNothing = true
 	n.mustApply(fsm.PutFlag{Scope: staging, Flag: decodeFlag(t, flagServingOn("a", ""))})
 	unkill := fsm.Unkill{Scope: staging, Key: "a"}
 	n.mustApply(fsm.Kill{Scope: staging, Key: "a", Reason: "one"})

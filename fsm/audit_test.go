@@ -68,6 +68,7 @@ func TestWritten_EditThatChangesAnOverrideHasAnEventForEach(t *testing.T) {
 	id := n.createSchedule(
 		model.Schedule{Flag: "a", Action: model.ActionEnable, Start: instantAfterMinutes(10), End: instantAfterMinutes(60)})
 	n.advanceScheduleAtMinute(10, "a", id)
+	n.defersHolds = true
 	n.mustApply(fsm.SetEnabled{Scope: dev, Key: "a"})
 	events := n.store.State().NewEvents()
 	require.Len(t, events, 2)

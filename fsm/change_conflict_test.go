@@ -45,6 +45,7 @@ func TestBlockers_MatchTheErrorOfApplyAndSchedule(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			n := nodeWithDraftColorExperiment(t)
+			n.holdsNothing = true
 			n.mustApply(putSegmentCommand(t, segmentJSON("beta")))
 			n.mustApply(fsm.SetPolicy{Scope: dev, Policy: model.Policy{RequiredApprovals: new(1)}})
 			ann, bob :=

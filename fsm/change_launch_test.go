@@ -145,7 +145,7 @@ func TestLaunchApproval_ChangeAfterApprovalConflicts(t *testing.T) {
 			request := n.openApprovedRequest(rolloutTransition(id, model.RolloutActionPromoteFull))
 			return n, request, func() {
 				n.transitionAsController(id, model.RolloutActionRollback)
-				n.requireStopped(request, 0, "was rolled back")
+				n.requireStopped(request, 0, "was stopped")
 				n.mustApplyAsUser("bob", changeTransition(dev, request, fsm.ChangeActionApprove))
 				n.mustApplyAsUser("cy", changeTransition(dev, request, fsm.ChangeActionApprove))
 			}

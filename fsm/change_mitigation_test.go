@@ -22,7 +22,7 @@ func (n *node) requireStopped(id string, startAt int64, reason string) {
 	require.Zero(n.t, c.NotBefore)
 	require.Equal(n.t, startAt, c.StartAt)
 	last := c.Events[len(c.Events)-1]
-	require.EqualValues(n.t, "reset-approvals", last.Action)
+	require.EqualValues(n.t, "hold", last.Action)
 	require.Contains(n.t, last.Comment, reason)
 	n.reloadFromSnapshot()
 }
@@ -36,7 +36,7 @@ func TestMitigation_StopsAllRequestsButReductions(t *testing.T) {
 			n.mustApply(fsm.Restore{Scope: dev, Object: model.ObjectFlag, Key: "sale",
 				Revision: min(versions[0].Revision, versions[1].Revision)})
 		},
-		"in an emergency": func(n *node, _ string) {
+		"took the feature from users": func(n *node, _ string) {
 			operator := n.createToken("brk", model.Grant{Kind: model.TokenBreakGlass, Owner: "bea"})
 			p := n.proposalFrom(operator, putPercentageCommand(t, true, 10))
 			p.Comment = "errors"
@@ -91,7 +91,7 @@ func TestMitigation_KeepsReductionThatWasMadeBeforeOtherEdits(t *testing.T) {
 	}{
 		"the end of a trial":          {flag("old", both, 50), flag("new", `"keep"`, 50), true},
 		"a lower percentage":          {flag("old", both, 50), flag("new", both, 25), true},
-		"a further target":            {flag("old", both, 50), flag("new", both+`,"more"`, 50), false},
+		"a further target":            {flag("old", both, 40), flag("new", both+`,"more"`, 40), false},
 		"a percentage that is higher": {flag("old", both, 0), flag("new", both, 25), false},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -117,7 +117,7 @@ func TestMitigation_RollbackStopsRequestsAndPromotionsUntilTheyAreApprovedAgain(
 	n := nodeRequiringOneApproval(t)
 	n.putFlags(flagServingOff("f"))
 	n.mustApply(fsm.SetPolicy{Scope: dev, Policy: model.Policy{AllowFrom: &[]string{"staging"}}})
-	n.putFlagsIn(staging, `{"name":"Promoted",`+flagServingOff("f")[1:])
+	n.putFlagsIn(staging, flagServingOn("f", ""))
 	open := promotionCommand(staging, dev, fsm.PromotionSelective, "f")
 	open.StartAt = monday
 	promotion := n.openChangeAsUser("ann", dev, open)
@@ -127,8 +127,8 @@ func TestMitigation_RollbackStopsRequestsAndPromotionsUntilTheyAreApprovedAgain(
 	id := n.startRollout(planForFlagF(t, holdAtTenPercent))
 
 	n.transitionAsController(id, model.RolloutActionRollback)
-	n.requireStopped(request, friday, "was rolled back")
-	n.requireStopped(promotion, monday, "was rolled back")
+	n.requireStopped(request, friday, "was stopped")
+	n.requireStopped(promotion, monday, "was stopped")
 	n.mustApplyAsUser("bob", changeTransition(dev, promotion, fsm.ChangeActionApprove))
 	n.runDueChangeAt(monday, promotion, fsm.ChangeCompleted)
 }
@@ -138,18 +138,17 @@ func TestMitigation_UnschedulesRequestThatNeedsNoApproval(t *testing.T) {
 	n.putFlags(flagServingOff("f"))
 	id := n.openAndApprove(friday, putFlagCommand(t, flagServingOn("f", "")))
 	n.transitionAsController(n.startRollout(planForFlagF(t, holdAtTenPercent)), model.RolloutActionRollback)
-	n.requireStopped(id, friday, "was rolled back")
+	n.requireStopped(id, friday, "was stopped")
 	n.mustApply(scheduleChangeInMillisCommand(n, dev, id, friday-n.now))
 	n.runDueChangeAt(friday, id, fsm.ChangeApplied)
 	require.Equal(t, "on", n.evaluateForUser1("f").Variant)
 }
 
-func TestMitigation_KillRolloutsStopsLaunchesButAKillDoesNot(t *testing.T) {
+func TestMitigation_KillRolloutsStopsLaunchesButNoEdits(t *testing.T) {
 	n := nodeRequiringOneApproval(t)
 	n.putFlags(flagServingOff("f"), flagServingOff("g"))
 	launch := n.openAndApprove(friday, fsm.StartRollout{Plan: planForFlagF(t, holdAtTenPercent)})
 	edit := n.openAndApprove(friday, putFlagCommand(t, flagServingOn("g", "")))
-	n.mustApply(fsm.Kill{Scope: dev, Key: "g"})
 	n.mustApply(fsm.KillRollouts{Scope: dev})
 	n.requireStopped(launch, friday, "all rollouts")
 	require.Len(t, n.changeRequest(dev, edit).Approvals, 1)
@@ -175,7 +174,7 @@ func TestMitigation_ResetsApprovedRequestThatNeedsNoApproval(t *testing.T) {
 	n.putFlags(flagServingOff("f"))
 	id := n.openAndApprove(0, putFlagCommand(t, flagServingOn("f", "")))
 	n.transitionAsController(n.startRollout(planForFlagF(t, holdAtTenPercent)), model.RolloutActionRollback)
-	n.requireStopped(id, 0, "was rolled back")
+	n.requireStopped(id, 0, "was stopped")
 }
 
 func TestMitigation_KeepsHashOfRequestWithoutApprovals(t *testing.T) {

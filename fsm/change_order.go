@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/hoistflags/hoist/evaluator"
+	"github.com/hoistflags/hoist/evaluator/pmap"
 	"github.com/hoistflags/hoist/fsm/model"
 	"github.com/hoistflags/hoist/fsm/replay/flagrule"
 	"github.com/hoistflags/hoist/fsm/replay/stateversion"
@@ -196,8 +197,13 @@ func (ct *changeTransition) checkPermanentSchedules(at int64, c *Change) error {
 }
 
 // runDueChange applies a scheduled request to a private state, at its time, as the controller would. Its values count as valid, as they
-// were when it was written.
+// were when it was written, and it does not wait for a verdict on possible stops.
 func (s *State) runDueChange(e *Environment, c *Change) {
+	if e.HasPendingStops() {
+		e = e.clone()
+		e.possibleStops = &pmap.Map[[]possibleStop]{}
+		s.replaceEnvironment(e)
+	}
 	s.index, s.now = s.index+1, max(s.now, c.NotBefore)
 	s.freezeTable().endExpired()
 	due := TransitionChange{Scope: model.Scope{Tenant: e.tenant, Environment: e.key}, ID: c.ID, Action: ChangeActionDue}
@@ -213,10 +219,15 @@ func (s *State) runDueChange(e *Environment, c *Change) {
 
 func timeText(ms int64) string { return time.UnixMilli(ms).UTC().Format(time.RFC3339) }
 
-// stoppedByFailure reports whether a request is no longer scheduled after an earlier one has failed.
+// stoppedByFailure reports whether the failure of an earlier request has stopped a request, or may hold it.
 func (s *State) stoppedByFailure(e *Environment, own, earlier *Change) bool {
 	if s.version < stateversion.MitigationStops {
 		return false
 	}
-	return own.Status != ChangeScheduled && e.hasFailed(earlier.ID)
+	isStopped := func(node string) bool {
+		key, _ := flagKey(node)
+		return slices.ContainsFunc(e.stopsOf(key), func(stop possibleStop) bool { return stop.Request == earlier.ID })
+	}
+	return e.hasFailed(earlier.ID) &&
+		(own.Status != ChangeScheduled || slices.ContainsFunc(own.Footprint.Writes, isStopped) && !own.reducesExposureUnder(s.version, e))
 }

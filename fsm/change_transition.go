@@ -156,6 +156,9 @@ func beginChange(d *draft, cmd Command, id string, move ChangeAction, reason str
 		(move != ChangeActionComment || !c.acceptsComments(d.state.version)) {
 		return nil, m.illegalActionError()
 	}
+	if err := m.checkNoPendingStops(); err != nil {
+		return nil, err
+	}
 	if err := m.acceptVerdict(); err != nil {
 		return nil, err
 	}
@@ -262,6 +265,10 @@ func (ct *changeTransition) perform(c TransitionChange) error {
 	case ChangeActionRollback:
 		return ct.rollBackPromotion(c)
 	case ChangeActionComment: // commit adds its event
+		if c.Resumes && ct.change.Hold != nil {
+			ct.change.Hold = new(*ct.change.Hold)
+			ct.change.Hold.IsResumed = true
+		}
 	}
 	return nil
 }
@@ -522,7 +529,7 @@ func applyDue(d *draft, c TransitionChange) error {
 	}
 	m.commit()
 	m.updateRevertedPromotion()
-	d.stopChangesAfterFailure(m.previous)
+	d.noteFailure(m.previous)
 	return d.finish(c)
 }
 

@@ -90,6 +90,7 @@ func commandDescriptors() []*commandDescriptor {
 		&measuredDescriptor,
 		&evaluateGatesDescriptor,
 		&killRolloutsDescriptor,
+		&holdPlansDescriptor,
 		&freezeDescriptor,
 		&unfreezeDescriptor,
 		&putScheduleDescriptor,

@@ -38,6 +38,7 @@ func TestOvertakenRequest_RunsOnlyARestThatReduces(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			r := newRelease(newNode(t), 10)
+			r.holdsNothing = true
 			r.putFlags(flagServingOn("banner", ""))
 			raise, at := r.put(25), r.now+60_000
 			if test.excludes {
@@ -110,6 +111,7 @@ func TestPlannedStep_NeverRunsInTheOppositeDirection(t *testing.T) {
 		percents := rapid.Permutation([]int{10, 30, 50, 70, 90}).Draw(rt, "percents")
 		from, planned, meanwhile := percents[0], percents[1], percents[2]
 		r := &release{node: newNode(t), stable: draw("stable", "off", "other"), rule: draw("rule", "", "r")}
+		r.holdsNothing = true
 		r.putFlags(flagServingOn("banner", ""))
 		r.edit(from)
 		kind, rest := draw("kind", plannedKinds...), []fsm.Command(nil)

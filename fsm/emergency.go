@@ -36,7 +36,7 @@ func (e *Environment) AllowsInEmergency(c Command) bool {
 	if !ok {
 		return false
 	}
-	t.flag = put.Flag.WithRanges(it.Flag())
+	t.flag = definitionUnderCuts(put, it.Flag(), t.overrides, true).WithRanges(it.Flag())
 	return (t.reducesExposureInEmergency(StateVersion) || t.movesUsersToLargestVariant(StateVersion)) &&
 		e.exposedDependent(StateVersion, []*itemEdit{t}) == ""
 }
@@ -51,7 +51,24 @@ func (ie *itemEdit) reducesExposureInEmergency(stateVersion int) bool {
 	if stateVersion < stateversion.EmergencyNarrowing {
 		return ie.reducesExposure(stateVersion)
 	}
-	return ie.editsExistingFlag() && emergencyRule(stateVersion).OnlyMovesUsersOff(ie.before.Flag(), ie.flagDefinition(), ie.overrides)
+	if !ie.editsExistingFlag() {
+		return false
+	}
+	rule, before, after := emergencyRule(stateVersion), ie.before.Flag(), ie.flagDefinition()
+	if stateVersion < stateversion.ServedEmergencies {
+		return rule.OnlyMovesUsersOff(before, after, ie.overrides)
+	}
+	// The definition is served again when the overrides end, so both must reduce.
+	return rule.OnlyMovesUsersOff(before, after, nil) && rule.OnlyMovesUsersOff(ie.withServes(before), ie.withServes(after), nil)
+}
+
+// withServes returns a definition, enabled, in which the defaults and rules serve what the flag's schedules, rollouts and experiments do.
+func (ie *itemEdit) withServes(f *evaluator.Flag) *evaluator.Flag {
+	enabled := *f
+	enabled.Enabled = true
+	return model.Effective(&enabled, selectOverrides(ie.overrides, func(x model.Override) bool {
+		return x.Effect != nil && x.Effect.Enabled == nil
+	}))
 }
 
 // movesUsersToLargestVariant reports whether an edit only reduces exposure, except that splits without the off variant move users to

@@ -57,3 +57,18 @@ func setMitigationTime(s *State, e *Environment, at int64) {
 		s.restSum.add(leaf())
 	}
 }
+
+// mitigationReason returns how the command has mitigated the flag of an item edit, or "" if it has not.
+func (d *draft) mitigationReason(t *itemEdit) string {
+	switch {
+	case t.kind != model.ObjectFlag:
+		return ""
+	case t.mitigation != "":
+		return t.mitigation
+	case t.isRestored() && (t.isWritten() || t.overridesChanged()):
+		return recordf("flag %s was reverted", t.key)
+	case d.emergency && t.isWritten():
+		return recordf("flag %s was changed in an emergency", t.key)
+	}
+	return ""
+}

@@ -28,6 +28,9 @@ type node struct {
 	now          int64
 	term         uint64
 	requestCount int
+
+	defersHolds  bool // the test calls holdPlans itself
+	holdsNothing bool // the verdicts let every plan run, so that a test reaches the safeguards behind them
 }
 
 // newNode returns an initialized node at the newest state version.
@@ -80,7 +83,29 @@ func (n *node) apply(p *fsm.Proposal) fsm.Outcome {
 	}
 	e := fsm.Entry{Index: n.store.State().Index() + 1, Term: n.term, Data: p.Encode()}
 	n.log = append(n.log, e)
-	return n.store.Apply([]fsm.Entry{e})[0]
+	out := n.store.Apply([]fsm.Entry{e})[0]
+	if !n.defersHolds {
+		n.holdPlans()
+	}
+	return out
+}
+
+// holdPlans stores the verdicts on all possible stops, as the controller does after a write.
+func (n *node) holdPlans() {
+	for _, e := range n.store.State().Moving() {
+		if e.HasPendingStops() {
+			hold := n.store.State().EvaluateStops(e)
+			for i := range hold.Verdicts {
+				if n.holdsNothing {
+					hold.Verdicts[i].Holds = nil
+				}
+			}
+			p := &fsm.Proposal{Actor: model.Actor{Kind: model.ActorSystem}, At: n.now, Command: n.encode(hold)}
+			entry := fsm.Entry{Index: n.store.State().Index() + 1, Term: n.term, Data: p.Encode()}
+			n.log = append(n.log, entry)
+			require.NoError(n.t, n.store.Apply([]fsm.Entry{entry})[0].Err)
+		}
+	}
 }
 
 func (n *node) mustApply(c fsm.Command) fsm.Receipt {

@@ -101,6 +101,7 @@ const (
 	leafAcceptedEvents leafKind = 'A'
 	leafTemplate       leafKind = 'L'
 	leafFileRecord     leafKind = 'F' // what flag files had for a schedule or template
+	leafStops          leafKind = 'H' // the possible stops of a flag
 	leafRestore        leafKind = 'D' // a period that a restore discarded
 
 	leafNotificationTarget leafKind = 'N'

@@ -89,6 +89,7 @@ func TestMergedChange_AppliesItsEditOrConflicts(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			n := newNode(t)
+			n.holdsNothing = true
 			n.mustApply(c.initial)
 			id, earlier := n.openEdit(monday, c.request), ""
 			if c.onFriday != nil {

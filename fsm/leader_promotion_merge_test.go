@@ -297,6 +297,7 @@ func TestPromotionMerge_IsStaleAfterAnEditThatItDoesNotCover(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			p := newPromoter(t, fsm.StateVersion)
+			p.holdsNothing = true
 			p.promote(promotePay())
 			p.setPercent(staging, 50)
 			p.addCustomers(staging, "acme")

@@ -165,7 +165,7 @@ func (ct *changeTransition) openRevertRequest(c TransitionChange) error {
 func (ct *changeTransition) updateRevertedPromotion() {
 	request := ct.change
 	old, ok := ct.draft.env.Change(request.Reverts)
-	if !ok || old.RevertedBy != request.ID || request.Open() && ct.action != changeActionReset {
+	if !ok || old.RevertedBy != request.ID || request.Open() && ct.action != changeActionReset && ct.action != changeActionHold {
 		return
 	}
 	promotion := *old

@@ -38,7 +38,7 @@ func (d policyDraft) checkProtection(c Command) error {
 	if !d.emergency && !d.env.protected() || !d.editsEnvironment(c) && !slices.ContainsFunc(nested, d.editsEnvironment) {
 		return nil
 	}
-	if d.emergency || d.proposal.Comment != "" && Can(d.state, d.proposal.Actor, verbBreakGlass, c.target()) == nil {
+	if d.declaresEmergency(c) {
 		d.emergency, d.reduceOnly = true, !isPartialAbort(c) // which serves no more than its rollout did
 		if d.state.version < stateversion.EmergencySchedules {
 			return nil
@@ -50,6 +50,12 @@ func (d policyDraft) checkProtection(c Command) error {
 		return nil
 	}
 	return d.protectedError(c, messageText{})
+}
+
+// declaresEmergency reports whether the caller has a break-glass token, or may make emergency changes and has given a reason.
+func (d policyDraft) declaresEmergency(c Command) bool {
+	return d.proposal.Actor.Kind == model.ActorBreakGlass ||
+		d.proposal.Comment != "" && Can(d.state, d.proposal.Actor, verbBreakGlass, c.target()) == nil
 }
 
 // exposesAfterUnkill reports whether c adds or resumes a schedule.
@@ -127,7 +133,7 @@ func (d policyDraft) checkEmergency(c Command) error {
 		declared, overridden := t.before != t.after && !t.definitionUnchanged(), t.overridesChanged()
 		switches := d.schedules().hasOpposingOccurrence(t)
 		if d.reduceOnly && (declared && !d.allowsInEmergency(t) ||
-			overridden && !model.Killed(t.overrides) || switches && t.flagDefinition().Enabled) {
+			t.changesOverridesBeyondCuts() && !model.Killed(t.overrides) || switches && t.flagDefinition().Enabled) {
 			return d.reduceOnlyError(c)
 		}
 		if declared || overridden || switches {

@@ -245,6 +245,7 @@ func TestPlannedStep_RunsAfterAnEditUnlessItWasALastingRaise(t *testing.T) {
 
 func TestScheduleBlocker_NamesAnOvertakenRaise(t *testing.T) {
 	r := newRelease(newNode(t), 10)
+	r.holdsNothing = true
 	run := r.plan("schedule", 25, 60)
 	r.edit(50)
 	require.Contains(t, r.devEnv().ScheduleBlocker(r.devEnv().Scheduled()[0]), "will be skipped")

@@ -140,6 +140,7 @@ func TestPlannedSupersede_ConflictsOnceTheRolloutIsStopped(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			r := newRelease(newNode(t), 0)
+			r.holdsNothing = true
 			rollout, at := r.start(`[{"setWeight":20},{"hold":"9h"}]`), r.now+60_000
 			for _, action := range test.before {
 				r.transitionRollout(rollout, action)

@@ -55,6 +55,7 @@ func TestPause_IsIndependentOfOtherWaitReasons(t *testing.T) {
 		for _, first := range []bool{true, false} {
 			t.Run(name, func(t *testing.T) {
 				n := newNode(t)
+				n.holdsNothing = true
 				n.putFlags(flagServingOff("f"))
 				id := n.startRollout(planForFWithMetricFromStep(t, 1, `[{"setWeight":10},`+c.step+`,{"setWeight":100},{"hold":"1h"}]`))
 				n.transitionAsController(id, model.RolloutActionAdvance)
@@ -167,6 +168,7 @@ func TestCandidateReachability_UnreachableCandidateIsNotMeasuredOrCompleted(t *t
 	} {
 		t.Run(name, func(t *testing.T) {
 			n := newNode(t)
+			n.holdsNothing = true
 			n.mustApply(segment)
 			n.putFlags(flagServingOn("p", ""), flagServingOff("f"))
 			if name[:3] == "its" {

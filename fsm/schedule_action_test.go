@@ -201,30 +201,6 @@ func TestSchedule_ResumeAppliesLatestMissedRun(t *testing.T) {
 	n.requireRejected(model.KindIllegal, fsm.SwitchSchedule{Scope: dev, Flag: "a", ID: id})
 }
 
-func TestKill_SuspendsSchedulesUntilResumed(t *testing.T) {
-	killCommands := map[string]fsm.Command{
-		"one flag": fsm.Kill{Scope: dev, Key: "a"}, "all rollouts": fsm.KillRollouts{Scope: dev},
-	}
-	for name, kill := range killCommands {
-		t.Run(name, func(t *testing.T) {
-			n := newNode(t)
-			n.putFlags(flagServingOff("a"))
-			active := n.createSchedule(model.Schedule{Flag: "a", Action: model.ActionValue, Variant: "on", Start: instantAfterMinutes(1)})
-			waiting := n.createSchedule(model.Schedule{Flag: "a", Action: model.ActionDisable, Start: instantAfterMinutes(10)})
-			n.advanceScheduleAtMinute(1, "a", active)
-			n.mustApply(kill)
-			n.mustApply(fsm.Unkill{Scope: dev, Key: "a"})
-			n.advanceScheduleAtMinute(20, "a", waiting)
-			require.Len(t, n.usersServedOffOf1000("a"), 1000, "the declaration")
-			for _, id := range []string{active, waiting} {
-				require.Equal(t, "suspended", new(n.scheduleOverride(id)).ScheduleStatus())
-			}
-			n.mustApply(fsm.SwitchSchedule{Scope: dev, Flag: "a", ID: active, Running: true})
-			require.Empty(t, n.usersServedOffOf1000("a"))
-		})
-	}
-}
-
 func TestPutSchedule_InvalidScheduleReportsField(t *testing.T) {
 	n := newNode(t)
 	n.putFlags(flagServingOn("a", ""), `{"key":"timeout","kind":"config","type":"string","value":"180s"}`)
@@ -302,4 +278,20 @@ func TestChangeWith_ReplacesOnlyWriteOfSameSchedule(t *testing.T) {
 		require.NoError(t, err)
 		require.Len(t, merged.Commands, c.want, "case %d", i)
 	}
+}
+
+func TestKillRollouts_SuspendsSchedulesUntilResumed(t *testing.T) {
+	n := newNode(t)
+	n.putFlags(flagServingOff("a"))
+	active := n.createSchedule(model.Schedule{Flag: "a", Action: model.ActionValue, Variant: "on", Start: instantAfterMinutes(1)})
+	waiting := n.createSchedule(model.Schedule{Flag: "a", Action: model.ActionDisable, Start: instantAfterMinutes(10)})
+	n.advanceScheduleAtMinute(1, "a", active)
+	n.mustApply(fsm.KillRollouts{Scope: dev})
+	n.advanceScheduleAtMinute(20, "a", waiting)
+	require.Len(t, n.usersServedOffOf1000("a"), 1000, "the declaration")
+	for _, id := range []string{active, waiting} {
+		require.Equal(t, "held", new(n.scheduleOverride(id)).ScheduleStatus())
+	}
+	n.mustApply(fsm.SwitchSchedule{Scope: dev, Flag: "a", ID: active, Running: true})
+	require.Empty(t, n.usersServedOffOf1000("a"))
 }

@@ -286,6 +286,8 @@ func (d scheduleDraft) setPaused(c SwitchSchedule) error {
 	x := t.overrides[at]
 	p := *x.Progress
 	switch {
+	case !c.Running && p.State == model.ScheduleHeld:
+		p.State, p.Hold = model.SchedulePaused, nil
 	case c.Running == (p.State == ""): // pausing a suspended schedule is a no-op too
 		return nil
 	case p.State == "" && x.Done():
@@ -301,7 +303,7 @@ func (d scheduleDraft) setPaused(c SwitchSchedule) error {
 		if p.State == model.ScheduleSuspended && d.hasRecurrenceEnded(x.Schedule) {
 			p.On = false // otherwise users would get the occurrence again until the leader ends it
 		}
-		p.State = ""
+		p.State, p.Hold, p.Cut = "", nil, nil
 	}
 	list := slices.Clone(t.overrides)
 	list[at] = d.override(x.Schedule, p, x.By)
@@ -320,7 +322,7 @@ func (d scheduleDraft) suspend(t *itemEdit) {
 			continue
 		}
 		p := *x.Progress
-		p.State = model.ScheduleSuspended
+		p.State, p.Hold = model.ScheduleSuspended, nil
 		list[i] = d.override(x.Schedule, p, x.By)
 	}
 	t.overrides = list

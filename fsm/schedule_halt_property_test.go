@@ -99,8 +99,13 @@ func TestHalt_NeverServesFeatureToMoreUsers(t *testing.T) {
 				stop(n)
 				after := n.countUsersWithFeature()
 				require.LessOrEqual(r, after, before, "the stop serves the feature to more users")
-				require.LessOrEqual(r, after, defined, "a schedule still releases the feature")
 				n.advanceSchedulesOfA(100)
+				if name != "kill of all rollouts" {
+					require.Equal(r, before, after, "the unkill serves something else than before the kill")
+					require.LessOrEqual(r, n.countUsersWithFeature(), after, "a schedule raises the feature")
+					return
+				}
+				require.LessOrEqual(r, after, defined, "a schedule still releases the feature")
 				require.Equal(r, after, n.countUsersWithFeature(), "a schedule still runs")
 			})
 		})

@@ -32,7 +32,7 @@ func TestGuard_RevertResumesNoSchedule(t *testing.T) {
 		"edit":                   {launchCommand(2), nil, "on"},
 		"edit, kill all":         {launchCommand(2), []fsm.Command{killAll}, "off"},
 		"edit, kill all, resume": {launchCommand(2), []fsm.Command{killAll, resume}, "on"},
-		"edit, kill, unkill":     {launchCommand(2), []fsm.Command{kill, unkill}, "off"},
+		"edit, kill, unkill":     {launchCommand(2), []fsm.Command{kill, unkill}, "on"},
 		"removal":                {drop, nil, "on"},
 		"removal, kill all":      {drop, []fsm.Command{killAll}, "off"},
 		"removal, kill, unkill":  {drop, []fsm.Command{kill, unkill}, "off"},
@@ -101,6 +101,7 @@ func TestChange_ConflictsWithDisableThatEndsAnOccurrence(t *testing.T) {
 	disable, enable := fsm.SetEnabled{Scope: dev, Key: "a"}, fsm.SetEnabled{Scope: dev, Key: "a", Enabled: true}
 	start := func() (n *node, schedule, request string) {
 		n = nodeRequiringOneApproval(t)
+		n.holdsNothing = true
 		n.putFlags(flagServingOn("a", ""))
 		return n, n.holdSwitch(model.ActionEnable), n.openAndApprove(monday, enable)
 	}
@@ -177,7 +178,7 @@ func TestGuard_RevertRestoresStateOfReplacedSchedule(t *testing.T) {
 		want              string
 	}{
 		"paused meanwhile":                   {fsm.StateVersion, launchCommand(1), pause, "paused"},
-		"suspended before, paused meanwhile": {fsm.StateVersion, killAll, pause, "suspended"},
+		"suspended before, paused meanwhile": {fsm.StateVersion, killAll, pause, "held"},
 		"paused meanwhile, at version 5":     {5, launchCommand(1), pause, "active"},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -225,7 +226,7 @@ func TestKillRollouts_PausesOnlySchedulesThatKeepFlagOff(t *testing.T) {
 		n.createSchedule(c.schedule)
 		n.advanceScheduleAtMinute(10, "a", n.devEnv().Overrides("a")[0].Schedule.ID)
 		n.mustApply(fsm.KillRollouts{Scope: dev})
-		require.Equal(t, c.want, n.devEnv().Overrides("a")[0].ScheduleStatus(), name)
+		require.Equal(t, c.want, string(n.devEnv().Overrides("a")[0].Progress.State), name)
 	}
 }
 
@@ -274,7 +275,7 @@ func TestSuspendedSchedule_IsUnchangedByKillRolloutsAndPause(t *testing.T) {
 	n.mustApply(fsm.KillRollouts{Scope: dev})
 	for _, c := range []fsm.Command{fsm.KillRollouts{Scope: dev}, fsm.SwitchSchedule{Scope: dev, Flag: "a"}} {
 		require.False(t, n.mustApply(c).Changed, c.Verb())
-		require.Equal(t, "suspended", n.devEnv().Overrides("a")[0].ScheduleStatus(), c.Verb())
+		require.Equal(t, model.ScheduleSuspended, n.devEnv().Overrides("a")[0].Progress.State, c.Verb())
 	}
 }
 
@@ -294,7 +295,7 @@ func TestKillRollouts_TreatsVariantWithoutValueAsOffIfFlagHasNoOffVariant(t *tes
 		model.Schedule{Flag: "a", Action: model.ActionValue, Variant: "none", Start: instantAfterMinutes(10), End: instantAfterMinutes(60)})
 	n.advanceScheduleAtMinute(10, "a", id)
 	n.mustApply(fsm.KillRollouts{Scope: dev})
-	require.Equal(t, "paused", new(n.scheduleOverride(id)).ScheduleStatus())
+	require.Equal(t, model.SchedulePaused, n.scheduleOverride(id).Progress.State)
 }
 
 func TestKillRollouts_SuspendsScheduleThatAlsoRaisesAnotherVariantAtVersion6(t *testing.T) {
@@ -307,7 +308,7 @@ func TestKillRollouts_SuspendsScheduleThatAlsoRaisesAnotherVariantAtVersion6(t *
 		})
 		n.advanceScheduleAtMinute(10, "c", id)
 		n.mustApply(fsm.KillRollouts{Scope: dev})
-		require.Equal(t, want, new(n.scheduleOverride(id)).ScheduleStatus(), base)
+		require.Equal(t, want, string(n.scheduleOverride(id).Progress.State), base)
 	}
 }
 
@@ -342,7 +343,7 @@ func TestGuard_RevertAfterKillRolloutsKeepsUsersOffSinceVersion7(t *testing.T) {
 			id := n.applyWithOneMinuteGuard(devBatch(scheduleOffAtCommand("a", n.now+10_000)))
 			n.mustApply(fsm.KillRollouts{Scope: dev})
 			require.Equal(t, model.GuardReverted, n.failGuard(id).Status)
-			require.Equal(t, c.status, n.devEnv().Overrides("a")[0].ScheduleStatus())
+			require.Equal(t, c.status, string(n.devEnv().Overrides("a")[0].Progress.State))
 			require.Equal(t, c.variant, n.variantOfA())
 		})
 	}

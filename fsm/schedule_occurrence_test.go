@@ -82,16 +82,16 @@ func TestSetEnabled_KeepsOccurrenceAtVersion5(t *testing.T) {
 
 func TestSetEnabled_LaterOccurrencesStillRun(t *testing.T) {
 	n := nodeWithGuardTemplateAndFlagsAB(t)
-	id := n.createSchedule(model.Schedule{Flag: "a", Action: model.ActionEnable, Cron: "*/10 * * * *", Zone: "UTC"})
+	id := n.createSchedule(model.Schedule{Flag: "a", Action: model.ActionDisable, Cron: "*/10 * * * *", Zone: "UTC"})
 	due := ""
 	for minutes := 10; minutes <= 20; minutes += 10 {
 		n.now = startMillis + int64(minutes)*60_000
 		next := instantAfterMinutes(minutes + 10)
 		require.NoError(t, n.applyAsController(
 			fsm.AdvanceSchedule{Scope: dev, Flag: "a", ID: id, Due: due, At: instantAfterMinutes(minutes), Next: next}))
-		require.Equal(t, "on", n.variantOfA())
-		n.mustApply(fsm.SetEnabled{Scope: dev, Key: "a"})
 		require.Equal(t, "off", n.variantOfA())
+		n.mustApply(fsm.SetEnabled{Scope: dev, Key: "a", Enabled: true})
+		require.Equal(t, "on", n.variantOfA())
 		due = next
 	}
 }
@@ -157,9 +157,10 @@ func TestGuard_RevertRestoresOccurrenceBesideOtherOverrides(t *testing.T) {
 	n.failGuard(guard)
 	x := n.scheduleOverride(schedule)
 	require.True(t, x.Progress.On)
-	require.Equal(t, "paused", x.ScheduleStatus(), "the flag is killed")
+	require.Equal(t, model.SchedulePaused, x.Progress.State, "the flag is killed")
 
 	n, schedule, guard = start()
+	n.holdsNothing = true
 	other := n.createSchedule(model.Schedule{Flag: "a", Action: model.ActionValue, Variant: "on", Start: instantAfterMinutes(11)})
 	n.advanceScheduleAtMinute(11, "a", other)
 	n.failGuard(guard)
@@ -172,7 +173,7 @@ func TestSetEnabled_IsAuditedOnlyIfItEndsAnOccurrence(t *testing.T) {
 	n.holdSwitch(model.ActionDisable)
 	enable, guard := fsm.SetEnabled{Scope: dev, Key: "a", Enabled: true}, ""
 	require.Equal(t, []string{"flag.enable", "guard.start"}, n.auditVerbsOf(func() { guard = n.applyWithOneMinuteGuard(enable) }))
-	want := []string{"guard.revert-unverified", "guard.revert", "guard.revert"}
+	want := []string{"guard.revert-unverified", "guard.revert", "guard.revert", "schedule.hold"}
 	require.Equal(t, want, n.auditVerbsOf(func() { n.failGuard(guard) }), "of the flag and the guard")
 
 	n.putFlags(flagServingOff("f"))
@@ -196,7 +197,7 @@ func TestGuard_RevertStopsRestoredOccurrenceOfFlagThatWasKilledEarlier(t *testin
 	n.mustApply(fsm.Kill{Scope: dev, Key: "a"})
 	schedule := n.holdSwitch(model.ActionEnable)
 	n.failGuard(n.applyWithOneMinuteGuard(devBatch(fsm.SetEnabled{Key: "a"}, putFlagCommand(t, flagServingOff("b")))))
-	require.Equal(t, "suspended", new(n.scheduleOverride(schedule)).ScheduleStatus())
+	require.Equal(t, "held", new(n.scheduleOverride(schedule)).ScheduleStatus())
 	n.mustApply(fsm.Unkill{Scope: dev, Key: "a"})
 	require.Equal(t, "off", n.variantOfA())
 }

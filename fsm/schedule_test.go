@@ -114,8 +114,6 @@ func TestKill_TakesPrecedenceOverSchedule(t *testing.T) {
 	n.mustApply(fsm.Kill{Scope: dev, Key: "a"})
 	require.Empty(t, n.usersServedOffOf1000("a"))
 	n.mustApply(fsm.Unkill{Scope: dev, Key: "a"})
-	require.Empty(t, n.usersServedOffOf1000("a"), "a kill suspends schedules; unkill gives the declaration back and nothing else")
-	n.mustApply(fsm.SwitchSchedule{Scope: dev, Flag: "a", Running: true})
 	require.Len(t, n.usersServedOffOf1000("a"), 1000)
 }
 
@@ -185,7 +183,7 @@ func TestSchedule_PermanentRunSkipsSuspendedFileSchedule(t *testing.T) {
 	n := newNode(t)
 	n.putFlags(flagServingOn("f", ""))
 	n.mustApply(fsm.PutSchedule{Scope: dev, Schedule: scheduleHalfOffAt10mAllAt20m("f")})
-	n.mustApply(fsm.Kill{Scope: dev, Key: "f"})
+	n.mustApply(fsm.KillRollouts{Scope: dev})
 	id := n.createSchedule(
 		model.Schedule{Flag: "f", Action: model.ActionValue, Variant: "off", Start: instantAfterMinutes(5), Permanent: true},
 	)

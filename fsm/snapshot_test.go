@@ -206,6 +206,7 @@ func buildSampleLog(t *testing.T) *node {
 		},
 	}).Err)
 	addSampleNotificationTargets(n)
+	addSampleHolds(n)
 	return n
 }
 

@@ -95,7 +95,12 @@ func (raise RaiseVersion) apply(d *draft) error {
 		d.state.rolloutTable().updateAllVisibility()
 	}
 	if begins(stateversion.EndDates) {
-		return d.state.migrateEndDates()
+		if err := d.state.migrateEndDates(); err != nil {
+			return err
+		}
+	}
+	if begins(stateversion.Holds) {
+		d.state.noteEarlierKills()
 	}
 	return nil
 }

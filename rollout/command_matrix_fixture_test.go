@@ -163,6 +163,14 @@ func (f *matrixFixture) send(c fsm.Command, comment string) model.Kind {
 	}
 	p.Command = f.encode(c)
 	f.err = f.store.Apply([]fsm.Entry{{Index: index, Term: 1, Data: p.Encode()}})[0].Err
+	if errors.Is(f.err, verdict.ErrPendingStops) { // the rows describe each command apart from holds
+		hold := f.state().EvaluateStops(f.env())
+		for i := range hold.Verdicts {
+			hold.Verdicts[i].Holds = nil
+		}
+		f.mustApply(hold)
+		return f.send(c, comment)
+	}
 	if _, stored := c.(fsm.RecordRejection); f.err == nil || stored {
 		return ""
 	}

@@ -591,6 +591,7 @@ func commandMatrix() map[string]commandRow {
 		"leader.establish": {prepare: after(fsm.BootstrapCommands("b", matrixID, matrixID)[0])},
 		"version.raise":    {prepare: after(fsm.RaiseVersion{Version: fsm.StateVersion})},
 		"state.checksum":   {prepare: after(fsm.Checksum{Index: 4096, Hash: "00"})},
+		"plans.check":      {prepare: after(fsm.HoldPlans{Scope: env})},
 		"outbox.tell":      {prepare: after(fsm.EnqueueNotifications{Next: 1})},
 		"outbox.settle":    {prepare: after(fsm.RecordDeliveries{})},
 		"request.refuse":   {prepare: after(fsm.RecordRejection{Tenant: tenant, Kind: model.KindNotFound, Detail: "stored rejection"})},

@@ -166,10 +166,15 @@ func (w *world) Propose(_ context.Context, p *fsm.Proposal) (fsm.Receipt, error)
 }
 
 func (w *world) apply(p *fsm.Proposal) fsm.Outcome {
-	p.At, p.Verdict = w.leaderTime().UnixMilli(), changecheck.VerdictOf(w.store.State(), p.Command, w.leaderTime())
-	e := fsm.Entry{Index: w.store.State().Index() + 1, Term: w.term, Data: p.Encode()}
-	w.log = append(w.log, e)
-	return w.store.Apply([]fsm.Entry{e})[0]
+	p.At = w.leaderTime().UnixMilli()
+	var out fsm.Outcome
+	err := changecheck.Submit(context.Background(), w.store.State, p, func(checked *fsm.Proposal) error {
+		e := fsm.Entry{Index: w.store.State().Index() + 1, Term: w.term, Data: checked.Encode()}
+		w.log = append(w.log, e)
+		out = w.store.Apply([]fsm.Entry{e})[0]
+		return out.Err
+	})
+	return fsm.Outcome{Receipt: out.Receipt, Err: err}
 }
 
 // electNewLeader simulates an election: 700 ms without a leader, then a new term.

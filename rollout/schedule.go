@@ -26,7 +26,7 @@ func dueScheduleOf(x *model.Override) fsm.DueSchedule {
 // advanceCommand returns the command that advances a due schedule to the time now.
 func advanceCommand(now time.Time, env *fsm.Environment, run fsm.DueSchedule) fsm.AdvanceSchedule {
 	c := run.Command(model.Scope{Tenant: env.Tenant(), Environment: env.Key()})
-	if run.Schedule.Cron != "" && !run.Progress.Over {
+	if run.Schedule.Cron != "" && !run.Progress.Over && run.Progress.State == "" {
 		return withOccurrences(c, now, run)
 	}
 	return c
@@ -141,7 +141,7 @@ func (s *session) applyScheduledChange(env *fsm.Environment, c *fsm.Change) (aga
 	if c.Kind == fsm.ChangePromotion {
 		id = "promotion/" + c.ID + "/execute"
 	}
-	if slices.ContainsFunc(c.Events, func(e fsm.ChangeEvent) bool { return e.Action == "reset-approvals" }) {
+	if slices.ContainsFunc(c.Events, func(e fsm.ChangeEvent) bool { return e.Action == "reset-approvals" || e.Action == "hold" }) {
 		id += "/" + strconv.FormatUint(c.Revision, 36) // an earlier proposal may have cleared its approvals instead of applying it
 	}
 	_, err := s.controller.proposeWithID(s.ctx, id, s.term, nil, dueChangeCommand(env, c))

@@ -63,7 +63,7 @@ func TestPause_SurvivesDataGap(t *testing.T) {
 	}
 }
 
-// While the flag is disabled, no queries are sent and no hold time passes. The rollout resumes automatically afterwards.
+// While the flag is disabled, no queries are sent and no hold time passes. The rollout is held until it is resumed.
 func TestPause_WhileCandidateIsNotServed(t *testing.T) {
 	withController(t, func(w *world) {
 		w.createFlagServingOff("f")
@@ -74,8 +74,10 @@ func TestPause_WhileCandidateIsNotServed(t *testing.T) {
 		queries, end := w.queryCount(), w.rollout(id).HoldEnd
 		w.advanceTime(24 * time.Hour)
 		require.Equal(t, queries, w.queryCount())
-		require.Equal(t, []model.Reason{model.ReasonUnseen}, waitReasons(w.rollout(id)))
+		require.Equal(t, []model.Reason{model.ReasonUnseen, model.ReasonManual}, waitReasons(w.rollout(id)))
 		w.mustApply(fsm.SetEnabled{Scope: dev, Key: "f", Enabled: true})
+		require.NotNil(t, w.rollout(id).HoldingWait())
+		w.mustApply(fsm.TransitionRollout{Scope: dev, ID: id, Action: model.RolloutActionResume})
 		require.InDelta(t, end+(24*time.Hour).Milliseconds(), w.rollout(id).HoldEnd, 2000)
 		require.Equal(t, model.Percent(10_000), w.rollout(id).Weight)
 		w.advanceTime(5 * time.Minute)

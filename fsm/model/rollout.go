@@ -159,6 +159,8 @@ type Event struct {
 	Override bool           `json:"override,omitzero"` // an operator overrode the plan or the analysis
 	Previous *PreviousState `json:"was,omitzero"`      // the state before the transition; nil for the first event
 	Evidence []Evidence     `json:"evidence,omitempty"`
+
+	Stop uint64 `json:"stop,omitzero"` // of a pause that is a hold, the revision of its stop; since state version 13
 }
 
 // Kinds of events.

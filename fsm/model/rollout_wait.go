@@ -13,6 +13,7 @@ type Wait struct {
 	Since  int64  `json:"since"`
 	By     Actor  `json:"by,omitzero"` // the operator who paused, or the controller
 	Why    string `json:"why,omitempty"`
+	Stop   uint64 `json:"stop,omitzero"` // revision of the stop, if the pause is a hold; since state version 13
 }
 
 // Waiting returns all reasons for which the rollout is paused, including that of the current step.

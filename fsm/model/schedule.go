@@ -133,6 +133,14 @@ func (s *Schedule) Owner() string {
 	return OwnerSchedule + "/" + s.ID
 }
 
+// PublicID returns the ID by which users name the schedule. That of a schedule from a file is FLAG:default or FLAG:rule:RULE.
+func (s *Schedule) PublicID() string {
+	if s.Declared() {
+		return s.Flag + ":" + s.RolloutTarget()
+	}
+	return s.ID
+}
+
 // Instants returns the times at which the schedule acts, or nil for a recurring schedule.
 func (s *Schedule) Instants() []string {
 	switch {
@@ -165,6 +173,13 @@ func (s *Schedule) Reached(now int64) int {
 func (s *Schedule) EffectAt(p *Progress) *Effect {
 	if !p.On || p.State == ScheduleSuspended || s.Action == ActionRemoveTarget {
 		return nil
+	}
+	if p.Cut != nil {
+		cut := *p.Cut
+		if cut.Split != nil {
+			cut.Split = new(*cut.Split) // like any other result, it is private
+		}
+		return &Effect{Serve: cut}
 	}
 	switch s.Action {
 	case ActionEnable, ActionDisable:

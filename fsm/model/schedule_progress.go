@@ -10,11 +10,17 @@ import (
 // ScheduleState is the reason why a schedule is stopped, or empty if it runs.
 type ScheduleState string
 
-// An operator pauses a schedule, and killing its flag suspends it. A suspended schedule has no effect, so removing the kill restores the
-// flag's definition until an operator resumes the schedule.
+// A paused or held schedule keeps its effect, and a held one still runs the steps of its Hold. A suspended schedule has no effect.
 const (
-	SchedulePaused    ScheduleState = "paused"
-	ScheduleSuspended ScheduleState = "suspended"
+	SchedulePaused    ScheduleState = "paused"    // by an operator
+	ScheduleHeld      ScheduleState = "held"      // by a stop; since state version 13
+	ScheduleSuspended ScheduleState = "suspended" // by the kill of a config or of all rollouts; users see it as held
+)
+
+// The steps of a recurring schedule. Those of any other schedule are the indexes of its Instants.
+const (
+	StepRuns = iota // all further runs
+	StepEnd
 )
 
 // Progress is the execution state of a schedule. It is immutable.
@@ -35,6 +41,10 @@ type Progress struct {
 	Direction string           `json:"direction,omitempty"` // the moves that its author was shown; only the leader reads it
 	Follows   *evaluator.Serve `json:"follows,omitzero"`    // what the last planned step before it serves, or nil; shared
 	Notice    string           `json:"notice,omitempty"`    // the last announced reason why it does less than was shown
+
+	// Since state version 13.
+	Hold *PlanHold        `json:"hold,omitzero"`
+	Cut  *evaluator.Serve `json:"cut,omitzero"` // replaces its effect until its next run; shared
 }
 
 // Occurrence records one run of a schedule.
@@ -68,6 +78,8 @@ func ScheduleID(revision uint64, nth int) string {
 func (o *Override) NextTime() (at string, unknown bool) {
 	s, p := o.Schedule, o.Progress
 	switch list := s.Instants(); {
+	case p.State == ScheduleHeld && len(p.Hold.Steps) > 0:
+		return o.StepTime(p.Hold.Steps[0]), false
 	case p.State != "":
 	case s.Cron != "":
 		return p.Next, p.Next == "" && !p.Over
@@ -75,6 +87,35 @@ func (o *Override) NextTime() (at string, unknown bool) {
 		return list[p.Reached], false
 	}
 	return "", false
+}
+
+// PendingSteps returns the steps that a schedule has left, whether or not it is stopped.
+func (o *Override) PendingSteps() (steps []int) {
+	s, p := o.Schedule, o.Progress
+	if s.Cron == "" {
+		for step := p.Reached; step < len(s.Instants()); step++ {
+			steps = append(steps, step)
+		}
+		return steps
+	}
+	if !p.Over {
+		steps = append(steps, StepRuns)
+	}
+	if s.End != "" && (!p.Over || p.Next != "") {
+		steps = append(steps, StepEnd)
+	}
+	return steps
+}
+
+// StepTime returns when a pending step is due, as InstantLayout, or "" if the leader has not computed that yet.
+func (o *Override) StepTime(step int) string {
+	switch {
+	case o.Schedule.Cron == "":
+		return o.Schedule.Instants()[step]
+	case step == StepEnd:
+		return o.Schedule.End
+	}
+	return o.Progress.Next
 }
 
 // Next returns when the schedule next acts, as InstantLayout, or "" if it will not or the time is unknown.
@@ -85,16 +126,19 @@ func (o *Override) Next() string {
 
 // HasOnlyEndLeft reports whether a window or a recurring schedule has had its last run, so that Next is its end or empty.
 func (o *Override) HasOnlyEndLeft() bool {
-	return o.Schedule.End != "" && (o.Progress.Over || o.Schedule.Cron == "" && o.Progress.Reached > 0)
+	s, p := o.Schedule, o.Progress
+	return s.End != "" && (p.Over || s.Cron == "" && p.Reached > 0 || s.Cron != "" && p.State == ScheduleHeld)
 }
 
 // ScheduleStatuses lists the values that ScheduleStatus returns.
-var ScheduleStatuses = []string{"waiting", "active", string(SchedulePaused), string(ScheduleSuspended), "ended"}
+var ScheduleStatuses = []string{"waiting", "active", string(SchedulePaused), string(ScheduleHeld), "ended"}
 
 // ScheduleStatus returns the status of a schedule for display.
 func (o *Override) ScheduleStatus() string {
 	at, unknown := o.NextTime()
 	switch {
+	case o.Progress.State == ScheduleSuspended || o.Progress.Hold != nil:
+		return string(ScheduleHeld)
 	case o.Progress.State != "":
 		return string(o.Progress.State)
 	case o.Progress.On:

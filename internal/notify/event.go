@@ -58,6 +58,8 @@ var severities = map[string]Severity{
 	"rollout.overridden": Warning, "environment.reverted": Warning, "change.failed": Warning, "promotion.failed": Warning,
 	"change.approvals_reset": Warning, "promotion.approvals_reset": Warning, "change.blocked": Warning, "promotion.blocked": Warning,
 	"change.weakened": Warning, "promotion.weakened": Warning, eventSkipped: Warning, "schedule.weakened": Warning,
+	"change.held": Warning, "promotion.held": Warning, "schedule.held": Warning,
+	"change.still_held": Warning, "promotion.still_held": Warning, "schedule.still_held": Warning,
 	"environment.frozen": Warning, "flag.frozen": Warning, "tenant.frozen": Warning, "cluster.frozen": Warning,
 	"cluster.restored": Warning, "cluster.recovered": Warning,
 }
@@ -85,6 +87,7 @@ var eventActions = map[string]string{
 	"revert": "reverted", "offboard": "offboarded", "update": "changed", "request-review": "review_requested",
 	"recover": "recovered", "comment": "commented", "configure": "configured", "expire": "changed", "migrate": "changed",
 	"reset-approvals": "approvals_reset", "block": "blocked", "weaken": "weakened", partialApproval: "approval_added",
+	"hold": "held", "remind": "still_held",
 }
 
 // silentVerbs are audit verbs that cause no notification: sign-ins, periodic measurements, the firing of a trigger, whose effects
@@ -111,7 +114,8 @@ var rolloutEventTypes = []string{
 func eventTypes() []string {
 	types := slices.Concat(rolloutEventTypes, fsm.GuardNotificationKinds(), []string{"cluster.restored", "cluster.recovered", eventSkipped})
 	for _, verb := range append(fsm.Verbs(), "change.fail", "change.execute", "change.rollback-requested", "experiment.guardrail-failed",
-		"change.reset-approvals", "change.block", "change.weaken", "schedule.weaken", "change."+partialApproval) {
+		"change.reset-approvals", "change.block", "change.weaken", "schedule.weaken", "change."+partialApproval,
+		"change.hold", "change.remind", "schedule.hold", "schedule.remind") {
 		noun, does, _ := strings.Cut(verb, ".")
 		what, ok := eventActions[does]
 		if !ok || noun == "rollout" || noun == "batch" || slices.Contains(silentVerbs, verb) {
@@ -199,7 +203,7 @@ func eventsOfVerb(state *fsm.State, row *model.Audit) []*Event {
 	}
 	own := *e
 	own.Type = "schedule." + eventActions[action]
-	if action == "weaken" { // the flag is unchanged
+	if action == "weaken" || action == "hold" || action == "remind" { // the flag is unchanged
 		return []*Event{&own}
 	}
 	if reason := skipReason(state, row); reason != "" {

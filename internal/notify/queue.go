@@ -163,10 +163,10 @@ func hasOwnNotification(r *model.Audit) bool {
 	return isRolloutEvent(r) || isGuardEvent(r) || isSideEffect(r)
 }
 
-// isSideEffect reports whether an audit event records what a write did to another open request.
+// isSideEffect reports whether an audit event records what a write did to another open request or to a schedule.
 func isSideEffect(r *model.Audit) bool {
-	return strings.HasSuffix(r.Verb, ".reset-approvals") || strings.HasSuffix(r.Verb, ".weaken") || r.Verb == "change.block" ||
-		r.Verb == "promotion.block"
+	_, action, _ := strings.Cut(r.Verb, ".")
+	return slices.Contains([]string{"reset-approvals", "weaken", "block", "hold", "remind"}, action)
 }
 
 func isRolloutEvent(r *model.Audit) bool {

@@ -111,6 +111,7 @@ func encodeChange(v *operations.ChangeView, detail bool) *hoistv1.Change {
 	if len(m.GetBlockers()) == 0 {
 		m.Notice = v.Change.Notice
 	}
+	m.Hold = wire.EncodeHold(v.Change.Hold)
 	m.NeedsOperator, m.ReviewPermission = v.NeedsOperator(), v.ReviewPermission()
 	if detail {
 		m.DiffHash = v.ReviewHash()

@@ -49,7 +49,7 @@ func TestREST_RolloutThroughAChangeRequest(t *testing.T) {
 
 	call(http.StatusOK, "POST", approvals+"/{id}/{move}", second+"/schedule", `{"scheduledAt":"2099-01-01T00:00:00Z"}`)
 	require.Contains(t, call(http.StatusOK, "POST", approvals+"/{id}/{move}", first+"/apply", "").Header.Get("Hoist-Warning"),
-		"will fail at its scheduled time")
+		"is held")
 	require.Contains(t, call(http.StatusOK, "GET", approvals+"/{id}", second, "").Body, `"blockers":[{"code":"CONFLICT"`)
 	require.Contains(t, call(http.StatusOK, "GET", approvals, approvals, "").Body, `"blockers":[{"code":"CONFLICT"`)
 

@@ -76,7 +76,8 @@ func (s scheduleService) List(ctx context.Context, r *hoistv1.ListSchedulesReque
 		return nil, err
 	}
 	found, err := operations.ListSchedules(env, r.GetFlag(), r.GetStatus())
-	return &hoistv1.ListSchedulesResponse{Schedules: found, Position: s.position(state)}, err
+	planned := operations.ListPlannedWrites(state, env, r.GetFlag(), r.GetStatus())
+	return &hoistv1.ListSchedulesResponse{Schedules: found, PlannedWrites: planned, Position: s.position(state)}, err
 }
 
 func (s scheduleService) Get(ctx context.Context, r *hoistv1.GetScheduleRequest) (*hoistv1.Schedule, error) {
@@ -92,7 +93,7 @@ func (s scheduleService) Pause(ctx context.Context, r *hoistv1.ScheduleRequest) 
 	return s.move(ctx, r, s.ops.Pause)
 }
 
-// Resume resumes a schedule. Only the most recent missed run is applied.
+// Resume resumes a plan of any kind.
 func (s scheduleService) Resume(ctx context.Context, r *hoistv1.ScheduleRequest) (*hoistv1.ScheduleReceipt, error) {
 	return s.move(ctx, r, s.ops.Resume)
 }

@@ -15,7 +15,7 @@ import (
 func EncodeSchedule(environment string, x model.Override) *hoistv1.Schedule {
 	s := x.Schedule
 	m := &hoistv1.Schedule{
-		Id: ScheduleID(s), Name: s.Name, Environment: environment, Flag: s.Flag, Rule: s.Rule,
+		Id: s.PublicID(), Name: s.Name, Environment: environment, Flag: s.Flag, Rule: s.Rule,
 		Action: string(s.Action), Start: parseInstant(s.Start),
 		End: parseInstant(s.End), Cron: s.Cron, Timezone: s.Zone, Land: s.Permanent, Metadata: s.Metadata,
 		Status: x.ScheduleStatus(), Next: parseInstant(x.Next()),
@@ -32,6 +32,12 @@ func EncodeSchedule(environment string, x model.Override) *hoistv1.Schedule {
 	if s.Declared() { // shown as its current level
 		m.Action, m.Start = string(model.ActionPercentage), parseInstant(s.Levels[max(x.Progress.Reached-1, 0)].At)
 		m.TargetPercentage = float64(s.Levels[max(x.Progress.Reached-1, 0)].Weight) / 1000
+		for _, level := range s.Levels[x.Progress.Reached:] {
+			m.LaterLevels = append(m.LaterLevels, &hoistv1.ScheduleLevel{At: parseInstant(level.At), Percentage: float64(level.Weight) / 1000})
+		}
+	}
+	if m.Hold = EncodeHold(fsm.ScheduleHold(x)); m.GetHold() != nil {
+		m.Status = string(model.ScheduleHeld)
 	}
 	for _, run := range x.Progress.Runs {
 		m.Runs = append(m.Runs, &hoistv1.ScheduleRun{
@@ -45,13 +51,12 @@ func EncodeSchedule(environment string, x model.Override) *hoistv1.Schedule {
 	return m
 }
 
-// ScheduleID returns the ID of a schedule in the API. That of a file-defined schedule is its flag and the part that it controls, such as
-// checkout:default or checkout:rule:beta.
-func ScheduleID(s *model.Schedule) string {
-	if s.Declared() {
-		return s.Flag + ":" + s.RolloutTarget()
+// EncodeHold returns the message of a hold, or nil if the plan needs no resume.
+func EncodeHold(h *model.PlanHold) *hoistv1.Hold {
+	if !h.AwaitsResume() {
+		return nil
 	}
-	return s.ID
+	return &hoistv1.Hold{Reason: h.Reason, Revision: h.Stop, Due: millis(h.DueAt)}
 }
 
 // parseInstant parses a schedule time, and returns nil if it is empty or invalid.

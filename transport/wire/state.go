@@ -38,8 +38,8 @@ func EncodeFlagState(r *fsm.FlagRecord, flag *evaluator.Flag, exposures []model.
 	}
 	for _, x := range exposures {
 		exposure := &hoistv1.Exposure{Owner: x.Owner, Revision: x.Revision, At: millis(x.At), By: EncodeActor(x.By), Reason: x.Reason}
-		if x.Schedule != nil {
-			exposure.Reason = string(x.Progress.State)
+		if x.Schedule != nil && x.Progress.State != "" {
+			exposure.Reason = x.ScheduleStatus()
 		}
 		if x.Result != nil && !x.Result.Equal(model.KillResultOf(flag)) {
 			exposure.ServedVariant = new(x.Result.Variant)

@@ -15,6 +15,7 @@ type Lists struct {
 	*Builder
 	MaxListed int // the length up to which a list is tested key by key
 
+	keepsSalts bool                   // the salts of rollouts and experiments are not replaced by placeholders
 	isCoarse   bool                   // the plain clauses of a rule are one fact
 	thresholds map[string][]threshold // by the name of their clause without its value; nil if thresholds imply nothing
 

@@ -59,7 +59,7 @@ func (l *Lists) translatorOf(d Definitions) *Translator {
 func findMoves(before, after *evaluator.Flag, translate func(*Lists) (was, is FlagDiagram, users Diagram)) []Move {
 	for _, isCoarse := range []bool{false, true} {
 		l := NewLists(MaxListed)
-		l.isCoarse, l.thresholds = isCoarse, map[string][]threshold{}
+		l.keepsSalts, l.isCoarse, l.thresholds = true, isCoarse, map[string][]threshold{}
 		was, is, users := translate(l)
 		moves := selectMoves(before, after, func(from, to evaluator.Variant) bool {
 			movers := l.Combine(Where, l.Combine(Where, users, l.holders(was, from)), l.holders(is, to))

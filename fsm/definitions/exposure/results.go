@@ -164,7 +164,8 @@ func (t *Translator) serve(f *evaluator.Flag, rule string, s evaluator.Serve) Di
 	}
 	usable, bucket := t.bucketing(s.Split.By, s.Split.Salt, s.Split.Hash)
 	// The salt of a rollout or an experiment depends on the revision at which the request is applied.
-	if kind, _, _ := strings.Cut(s.Label, "/"); kind == string(model.ObjectRollout) || kind == string(model.ObjectExperiment) {
+	kind, _, _ := strings.Cut(s.Label, "/")
+	if !t.keepsSalts && (kind == string(model.ObjectRollout) || kind == string(model.ObjectExperiment)) {
 		bucket.Salt, bucket.IsAbstract = kind+" "+f.Key+" "+rule, true
 	}
 	var parts []Diagram

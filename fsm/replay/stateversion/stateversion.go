@@ -182,4 +182,7 @@ const (
 
 	ManyPatterns          = 13 // a flag or segment may have the patterns of this schema version
 	RecentlyEndedRollouts = 13 // ended rollouts are evicted in the order of their last change, not of their start
+
+	Holds             = 13 // a stop holds the planned raises of its flags, by the leader's verdict, and an edit can cut what a schedule serves
+	ServedEmergencies = 13 // an emergency change is compared with what schedules and rollouts serve, instead of being limited by them
 )

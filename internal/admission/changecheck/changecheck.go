@@ -72,7 +72,7 @@ const maxAttempts = 32
 
 // Submit calls submit with a copy of p that carries the verdicts on its action and on its values. submit applies or simulates the proposal,
 // and returns the error of its outcome. If another write has outdated a verdict, Submit checks the current state and calls submit again;
-// the earlier call has then changed nothing.
+// the earlier call has then changed nothing. If p waits for a verdict on possible stops, Submit first calls submit with that.
 func Submit(ctx context.Context, current func() *fsm.State, p *fsm.Proposal, submit func(*fsm.Proposal) error) error {
 	own := *p
 	for attempt := 1; ; attempt++ {
@@ -90,16 +90,44 @@ func Submit(ctx context.Context, current func() *fsm.State, p *fsm.Proposal, sub
 			addPlanVerdict(ctx, state, &own, now)
 		}
 		err = state.SubmitValidated(&own, valueschema.Compiler(ctx), submit)
-		if !errors.Is(err, verdict.ErrOutdated) || attempt == maxAttempts || ctx.Err() != nil {
+		hasPendingStops := errors.Is(err, verdict.ErrPendingStops)
+		if !hasPendingStops && !errors.Is(err, verdict.ErrOutdated) || attempt == maxAttempts || ctx.Err() != nil {
 			return err
 		}
+		if hasPendingStops {
+			if err := submitHolds(current(), p, submit); err != nil {
+				return err
+			}
+		}
 	}
+}
+
+// submitHolds submits the verdicts on the possible stops for which a proposal waits, so that its result does not depend on when the
+// controller evaluates them.
+func submitHolds(state *fsm.State, waiting *fsm.Proposal, submit func(*fsm.Proposal) error) error {
+	command, err := fsm.DecodeCommand(waiting.Command)
+	if err != nil {
+		return err
+	}
+	t := fsm.TargetOf(command)
+	env, exists := state.Environment(t.Tenant, t.Environment)
+	if !exists || !env.HasPendingStops() {
+		return nil
+	}
+	p := &fsm.Proposal{Actor: model.Actor{Kind: model.ActorSystem}, At: waiting.At}
+	if p.Command, err = fsm.EncodeCommand(state.EvaluateStops(env)); err != nil {
+		return err
+	}
+	return submit(p)
 }
 
 // Simulate returns the state after the leader has checked and applied a proposal. It changes nothing.
 func Simulate(ctx context.Context, state *fsm.State, p *fsm.Proposal) (after *fsm.State, receipt fsm.Receipt, err error) {
 	err = Submit(ctx, func() *fsm.State { return state }, p, func(validated *fsm.Proposal) (err error) {
 		after, receipt, err = state.Simulate(validated)
+		if err == nil {
+			state = after // the proposal can follow a verdict on possible stops
+		}
 		return err
 	})
 	return after, receipt, err

@@ -60,7 +60,10 @@ func AfterRechecks(
 			w.covered[c.ID] = checkedState{c.Revision, before.EffectInputs(env, c)}
 		}
 	}
-	env, _ = after.Environment(scope.Tenant, scope.Environment)
+	after, err := after.AfterHolds(scope)
+	if env, _ = after.Environment(scope.Tenant, scope.Environment); err != nil {
+		return env, err
+	}
 	for hasChanged := true; hasChanged; {
 		hasChanged = false
 		for c := range w.Outdated(ctx, after, env, now) {

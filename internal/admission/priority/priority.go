@@ -33,6 +33,7 @@ const (
 func Of(state *fsm.State, command fsm.Command) Level {
 	switch c := command.(type) {
 	case fsm.KillRollouts, fsm.FireTrigger, fsm.Freeze, fsm.RevokeToken, fsm.OffboardMember, fsm.CloseSession,
+		fsm.HoldPlans,    // planned reductions wait for it
 		fsm.SetWorkloads, // it is the only way to remove a binding
 		fsm.Commit:       // its parts have been admitted with their own priority
 		return Urgent
@@ -139,6 +140,8 @@ func ofDefinition(state *fsm.State, c fsm.PutFlag) Level {
 	c.Flag = enddate.Of(c.Flag).Inherit(enddate.Of(before)).Flag
 	after := c.Flag.WithRanges(before)
 	switch {
+	case c.Cuts != "":
+		return stoppingIf(env.AllowsInEmergency(c))
 	case bytes.Equal(after.Canonical(), stored.Record):
 		return Ordinary
 	case env.OnlyReducesExposure([]fsm.Command{c}):

@@ -215,7 +215,7 @@ func (t *timeline) assumptions(p *pending, until int64) (list []string) {
 			case strings.HasPrefix(x.Owner, model.OwnerExperiment):
 				add("%s stays as it is.", name(flag, x.Owner))
 			case x.Schedule != nil && x.Progress.State != "":
-				add("%s stays %s.", name(flag, x.Owner), x.Progress.State)
+				add("%s stays %s.", name(flag, x.Owner), x.ScheduleStatus())
 			case env.FrozenFor(flag) != nil && (r != nil || x.Schedule != nil && !x.Done()):
 				add("a freeze still holds %s.", name(flag, x.Owner))
 			case r != nil && isWaiting(r):

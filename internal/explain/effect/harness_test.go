@@ -37,7 +37,19 @@ func newNodeAtVersion(t testing.TB, version int) *node {
 	return n
 }
 
+// holdPlans stores the verdicts on the possible stops of earlier writes, as the controller does.
+func (n *node) holdPlans() {
+	for _, env := range n.store.State().Moving() {
+		if env.HasPendingStops() {
+			require.NoError(n.t, n.applyAs(model.Actor{Kind: model.ActorSystem}, n.store.State().EvaluateStops(env)))
+		}
+	}
+}
+
 func (n *node) applyAs(actor model.Actor, c fsm.Command) error {
+	if _, isVerdict := c.(fsm.HoldPlans); !isVerdict {
+		n.holdPlans()
+	}
 	command, err := fsm.EncodeCommand(c)
 	require.NoError(n.t, err)
 	index := n.store.State().Index() + 1

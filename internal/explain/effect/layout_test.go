@@ -115,8 +115,8 @@ func TestDescribe_LaterRowsStateOnlyWhatBeginsThen(t *testing.T) {
 		return n
 	}
 	n := setUp(putBooleanCommand("f", disabledServingOn), fsm.SetEnabled{Scope: dev, Key: "f", Enabled: true})
-	assert.Equal(t, fromMarch+": everyone gets `off` instead of `on`.", n.applyAndDescribe(fsm.Kill{Scope: dev, Key: "f"}).Summary,
-		"the kill turns the flag off, and the request does not")
+	assert.Equal(t, fromMarch+": everyone gets `off` instead of `on`. Change request `later` will not run.",
+		n.applyAndDescribe(fsm.Kill{Scope: dev, Key: "f"}).Summary, "the kill turns the flag off, and the request does not")
 
 	n = setUp(putF("off"), putF("off", ruleJSON("r", "on", keysJSON("x"))))
 	assert.Equal(t, "`y` gets `on` instead of `off`. "+fromMarch+": `x` gets `off` instead of `on`. Change request `later` will not run.",

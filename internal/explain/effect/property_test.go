@@ -36,6 +36,7 @@ func TestDescribe_IsNeverFalse(t *testing.T) {
 		}
 		summaries := map[uint64]string{}
 		for range 16 {
+			n.holdPlans()
 			before := n.devEnv()
 			if n.apply(g.randomWrite(before)) != nil {
 				continue

@@ -221,7 +221,7 @@ func (b *branch) run(s step, now int64) (ran bool, err error) {
 	return false, nil
 }
 
-// dropUnscheduled removes the requests that have lost their approvals through another step, and therefore do not run.
+// dropUnscheduled removes the requests that a stop has held, and that therefore do not run.
 func (b *branch) dropUnscheduled() {
 	b.requests = slices.DeleteFunc(b.requests, func(c *fsm.Change) bool {
 		current, ok := b.Environment().Change(c.ID)

@@ -68,6 +68,7 @@ func (t *timeline) fork(p *pending, scenario []contingency) error {
 				return err
 			}
 		}
+		b.dropUnscheduled()
 		t.branches[side] = b
 	}
 	return nil

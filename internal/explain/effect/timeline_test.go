@@ -254,7 +254,8 @@ func TestOutlookOf_ListsUpcomingChanges(t *testing.T) {
 		"Jan 16 09:00, schedule/s5 of `f`: Users whose `plan` is `pro` get `on`. Users who match no rule get `off`.\n"+
 		"Jan 16 17:00, schedule/s6 of `f`: Everyone gets `off`.", describe("g"))
 	n.mustApply(putBooleanCommand("f", enabledServingOn), fsm.Kill{Scope: dev, Key: "f"})
-	require.Equal(t, "Everyone gets `off`.\nif the kill has ended, kill: Everyone gets `on`.", describe("f"))
+	require.Equal(t, "Everyone gets `off`.\nif the kill has ended, kill: Everyone gets `on`.\n"+
+		"if the kill has ended, schedule/s6: Everyone gets `off`.\nif the kill has ended, schedule/s5: Everyone gets `on`.", describe("f"))
 }
 
 func TestForecastAt_NamesTheDecidingChange(t *testing.T) {
@@ -267,9 +268,9 @@ func TestForecastAt_NamesTheDecidingChange(t *testing.T) {
 		f := collectForecast(t, n.store.State(), n.devEnv(), "f", user, today, friday.Add(time.Duration(hours)*time.Hour)).Flags[0]
 		require.Equal(t, want, f.Snapshot.Evaluate("f", user).Variant+" "+f.DecidedBy.Cause+" "+f.DecidedBy.At.UTC().Format("Mon 15:04"))
 	}
-	n.mustApply(fsm.Kill{Scope: dev, Key: "f"})
+	n.mustApply(fsm.KillRollouts{Scope: dev}, fsm.Kill{Scope: dev, Key: "f"})
 	forecast := collectForecast(t, n.store.State(), n.devEnv(), "f", &evaluator.Context{}, today, friday)
 	require.Nil(t, forecast.Flags[0].DecidedBy)
-	require.ElementsMatch(t, []string{"Nothing else is written.", "Flag `f` stays killed.", "Schedule `s4` stays suspended.",
-		"Schedule `s5` stays suspended."}, forecast.Assumptions)
+	require.ElementsMatch(t, []string{"Nothing else is written.", "Flag `f` stays killed.", "Schedule `s4` stays held.",
+		"Schedule `s5` stays held."}, forecast.Assumptions)
 }

@@ -209,6 +209,7 @@ func (n *node) runUntil(at time.Time) bool {
 	system := model.Actor{Kind: model.ActorSystem}
 	requestIndex := index // entries are skipped again, because a schedule may have run in only one twin
 	for {
+		n.holdPlans()
 		steps, _ := due.List(n.devEnv(), at.UnixMilli())
 		if len(steps) == 0 {
 			break

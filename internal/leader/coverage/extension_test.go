@@ -231,3 +231,32 @@ func TestPlan_StartConflictsWithAnEndThatHasRun(t *testing.T) {
 		require.Equal(t, conflicts, n.variantOf(key) == "off", key)
 	}
 }
+
+func TestExtension_DoesNotDependOnWhenTheControllerRuns(t *testing.T) {
+	const points = 5
+	for order := range 1 << points {
+		n, point := newNode(t), 0
+		maybeRunController := func() {
+			if point++; order>>(point-1)&1 == 0 {
+				return
+			}
+			if n.env().HasPendingStops() {
+				require.NoError(t, n.propose(system, n.store.State().EvaluateStops(n.env())))
+			}
+			n.recheck()
+		}
+		n.write(segment("trial", "globex", "hooli", "initech", "stark"), flag("f", true, "off", trial))
+		half := n.approved(friday, flag("f", true, "50", trial))
+		maybeRunController()
+		all := n.approved(monday, flag("f", true, "on", trial))
+		maybeRunController()
+		removal := n.open(atOnce, fsm.EditMembers{Scope: dev, Key: "trial", Remove: []string{"globex", "hooli", "initech"}})
+		maybeRunController()
+		require.NoError(t, n.approveAs(approver, removal, n.effect(removal).ReviewHash()))
+		maybeRunController()
+		require.NoError(t, n.run(removal))
+		maybeRunController()
+		n.mustRun(half, all)
+		require.Equal(t, "on", n.variantOf("hooli"), "order %05b", order)
+	}
+}

@@ -69,6 +69,12 @@ func (n *node) write(commands ...fsm.Command) {
 	for _, c := range commands {
 		require.NoError(n.t, n.propose(author, c))
 	}
+	if hold := n.store.State().EvaluateStops(n.env()); len(hold.Verdicts) > 0 { // these tests concern approvals apart from holds
+		for i := range hold.Verdicts {
+			hold.Verdicts[i].Holds = nil
+		}
+		require.NoError(n.t, n.propose(system, hold))
+	}
 }
 
 func (n *node) env() *fsm.Environment {

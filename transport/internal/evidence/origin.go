@@ -128,7 +128,7 @@ func (r *Reader) rollbackApprovers(applied *model.Audit, authors []string) (name
 	for _, w := range r.requestOf(applied).events {
 		switch action := actionOf(&w.Audit); {
 		case w.Seq > applied.Seq:
-		case action == "reset-approvals":
+		case action == "reset-approvals", action == "hold":
 			names = nil
 		case action == string(fsm.ChangeActionApprove) || w.Seq == applied.Seq:
 			names = appendDistinct(names, ActorName(w.Actor))

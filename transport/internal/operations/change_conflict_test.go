@@ -13,7 +13,7 @@ import (
 func TestChangeConflict_NamesRemovedRule(t *testing.T) {
 	t.Parallel()
 	f, flag := newFixture(t), trialFlag(t, `"acme"`)
-	flag.Rules[0].ID = "team"
+	flag.Rules[0].ID, flag.Enabled = "team", false // removing the rule then takes nothing from users, and holds no request
 	f.mustPut(staging, flag)
 	flag.Rules[0].If[0].Attribute = "company"
 	id := f.mustPut(staging, flag, &writeOptions{ChangeTitle: "by company"}).GetChangeId()

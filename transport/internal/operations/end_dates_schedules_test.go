@@ -17,7 +17,7 @@ import (
 func TestEndDates_KillsAndSchedules(t *testing.T) {
 	t.Parallel()
 	for _, kill := range []fsm.Command{fsm.Kill{Scope: dev, Key: "trial"}, fsm.KillRollouts{Scope: dev}} {
-		runWithFakeClock(t, kill.Verb()+" suspends the end of an exclusion", func(t *testing.T, f *fixture) {
+		runWithFakeClock(t, kill.Verb()+" holds the end of an exclusion", func(t *testing.T, f *fixture) {
 			f.mustPut(dev, excludingFlag(t, enddate.Dates{"acme": dateIn(1)}))
 			f.apply(kill)
 			f.apply(fsm.Unkill{Scope: dev, Key: "trial"})
@@ -26,7 +26,7 @@ func TestEndDates_KillsAndSchedules(t *testing.T) {
 			f.passHours(1)
 			require.False(t, f.servesOn(dev, "trial", "acme"))
 			require.True(t, f.servesOn(dev, "trial", "globex"))
-			require.Equal(t, "suspended", f.listedSchedules()[0].GetStatus())
+			require.Equal(t, "held", f.listedSchedules()[0].GetStatus())
 			_, err := f.Schedules.Resume(t.Context(), f.request(f.admin), dev, f.listedSchedules()[0].GetId())
 			require.NoError(t, err)
 			require.True(t, f.servesOn(dev, "trial", "acme"))

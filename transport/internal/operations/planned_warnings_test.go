@@ -105,8 +105,9 @@ func TestKillAll_NamesTheLaunchesThatItStops(t *testing.T) {
 		out, err := f.Rollouts.KillAll(t.Context(), f.request(f.admin, &hoistv1.WriteOptions{DryRun: dryRun}),
 			&hoistv1.KillRolloutsRequest{Environment: "dev"})
 		require.NoError(t, err)
-		require.Equal(t, []string{"approvals cleared: change request " + id + ` ("setup") does not run until it is scheduled or applied ` +
-			"again, because all rollouts of the environment were killed"}, out.GetReceipt().GetWarnings())
+		require.Len(t, out.GetReceipt().GetWarnings(), 1)
+		require.Regexp(t, `^request "setup" is held, .*: hoist flag schedule resume `+id, out.GetReceipt().GetWarnings()[0])
+		f.holdPlans()
 		require.Equal(t, dryRun, f.storedChange(id).Status == fsm.ChangeScheduled)
 	}
 }
@@ -123,16 +124,16 @@ func TestEnvironments_OrderListsThePoliciesThatItChanges(t *testing.T) {
 	}
 }
 
-func TestStoppedWarning_NamesTheRequestOfAnEmergencyChangeOnce(t *testing.T) {
+func TestHeldWarning_NamesOnlyTheRequestsThatRaise(t *testing.T) {
 	t.Parallel()
 	f := newFixture(t)
 	f.putFlags(dev, flagServing(t, "sale", "on"))
 	f.apply(fsm.SetPolicy{Scope: dev, Policy: model.Policy{Protected: new(true)}})
-	id := f.mustPut(dev, withName(flagServing(t, "sale", "on")), startingIn("Rename", 1)).GetChangeId()
-	f.moveChange(f.caller("lead", model.RoleApprover), id, fsm.ChangeActionApprove)
-	warnings := f.mustSetEnabled(dev, "sale", false, &hoistv1.WriteOptions{Comment: "errors"}).GetWarnings()
-	require.Equal(t, []string{"approvals cleared: change request " + id + ` ("Rename") does not run until it is approved again, ` +
-		"because flag sale was changed in an emergency"}, linesWith(warnings, id))
+	rename := f.mustPut(dev, withName(flagServing(t, "sale", "on")), startingIn("Rename", 1)).GetChangeId()
+	f.moveChange(f.caller("lead", model.RoleApprover), rename, fsm.ChangeActionApprove)
+	require.Empty(t, linesWith(f.mustSetEnabled(dev, "sale", false, &hoistv1.WriteOptions{Comment: "errors"}).GetWarnings(), rename))
+	f.holdPlans()
+	require.Equal(t, fsm.ChangeScheduled, f.storedChange(rename).Status)
 }
 
 func TestOverridingWarning_IsOmittedForNewFlagAndScheduledRequest(t *testing.T) {

@@ -9,7 +9,6 @@ import (
 	hoistv1 "github.com/hoistflags/hoist/transport/api/hoist/v1"
 	"github.com/hoistflags/hoist/transport/internal/problem"
 	"github.com/hoistflags/hoist/transport/internal/warnings"
-	"github.com/hoistflags/hoist/transport/wire"
 )
 
 // KillAll ends all live rollouts of an environment and stops its schedules, in one log entry. The affected ones are read from the state
@@ -32,6 +31,7 @@ func (rollouts Rollouts) KillAll(ctx context.Context, req Request, r *hoistv1.Ki
 		}
 		revision = state.Index()
 	}
+	state, _ = warnings.AfterHolds(ctx, state, kill.Scope, warnings.UrgentEffectWait) // the receipt has a warning if it is incomplete
 	out := &hoistv1.KillRolloutsResponse{Receipt: receipt}
 	if env, ok := state.Environment(kill.Tenant, kill.Environment); ok {
 		out.Ended = warnings.RolloutsEndedAt(env, revision)
@@ -48,8 +48,8 @@ func (rollouts Rollouts) KillAll(ctx context.Context, req Request, r *hoistv1.Ki
 // schedulesStoppedAt returns the sorted IDs of the schedules that the entry at revision put into a state.
 func schedulesStoppedAt(env *fsm.Environment, revision uint64, state model.ScheduleState) (ids []string) {
 	for _, x := range append(env.Scheduled(), fileSchedules(env)...) {
-		if x.Revision == revision && x.Progress.State == state {
-			ids = append(ids, wire.ScheduleID(x.Schedule))
+		if hold := fsm.ScheduleHold(x); hold != nil && hold.Stop == revision && x.Progress.State == state {
+			ids = append(ids, x.Schedule.PublicID())
 		}
 	}
 	slices.Sort(ids)

@@ -13,7 +13,6 @@ import (
 	hoistv1 "github.com/hoistflags/hoist/transport/api/hoist/v1"
 	"github.com/hoistflags/hoist/transport/internal/operations"
 	"github.com/hoistflags/hoist/transport/internal/problem"
-	"github.com/hoistflags/hoist/transport/wire"
 )
 
 func TestKillAll_NamesScheduledRequestsThatMayRelease(t *testing.T) {
@@ -70,7 +69,7 @@ func TestKillAll_ListsOnlySchedulesThatItStops(t *testing.T) {
 		return out
 	}
 	first, second := killAll(), killAll()
-	require.ElementsMatch(t, []string{wire.ScheduleID(fromFiles), id},
+	require.ElementsMatch(t, []string{fromFiles.PublicID(), id},
 		slices.Concat(first.GetSuspendedSchedules(), first.GetPausedSchedules()))
 	require.Empty(t, second.GetSuspendedSchedules())
 	require.Empty(t, second.GetPausedSchedules())

@@ -17,7 +17,6 @@ import (
 	hoistv1 "github.com/hoistflags/hoist/transport/api/hoist/v1"
 	"github.com/hoistflags/hoist/transport/internal/operations"
 	"github.com/hoistflags/hoist/transport/source"
-	"github.com/hoistflags/hoist/transport/wire"
 )
 
 // runScheduleNow creates a one-time schedule and runs it.
@@ -120,8 +119,7 @@ func TestScheduleWarnings_NameNextRunThatUndoesSwitch(t *testing.T) {
 	require.Equal(t, want, scheduledWarnings(f)(f.Changes.Transition(t.Context(), f.request(f.admin), operations.FindChange,
 		fsm.TransitionChange{ID: proposed.GetChangeId(), Action: fsm.ChangeActionApply})))
 
-	require.Equal(t, []string{"schedule " + enable + " enables flag checkout at 2101-01-01T00:00:00Z; " +
-		"to prevent that, kill the flag or pause the schedule: hoist flag schedule pause " + enable}, setEnabled(false))
+	require.Empty(t, setEnabled(false), "the disable holds schedule %s", enable)
 	require.Equal(t, []string{"schedule " + disable + " disables flag checkout at 2102-01-01T00:00:00Z; to prevent that: " +
 		"hoist flag schedule pause " + disable}, setEnabled(true))
 	applyFirstAttemptConcurrently(f)
@@ -184,18 +182,17 @@ func TestScheduleWarnings_ForFlagFiles(t *testing.T) {
 	require.Empty(t, diff(), "the files remove the rule")
 	f.apply(fsm.DropSchedule{Scope: dev, Flag: "checkout", ID: id})
 
-	killed := f.apply(fsm.Kill{Scope: dev, Key: "checkout"}).Revision
-	f.apply(fsm.Unkill{Scope: dev, Key: "checkout"})
-	fileID := wire.ScheduleID(schedule)
+	killed := f.apply(fsm.KillRollouts{Scope: dev}).Revision
+	fileID := schedule.PublicID()
 	require.Equal(
 		t,
 		[]string{
-			fmt.Sprintf("schedule %[1]s is suspended since revision %[2]d; to resume it: hoist flag schedule resume %[1]s", fileID, killed),
+			fmt.Sprintf("schedule %[1]s is held since revision %[2]d; to resume it: hoist flag schedule resume %[1]s", fileID, killed),
 		},
 		diff(),
 	)
 	schedule.Levels[0].Weight = 20_000
-	resumes := []string{fmt.Sprintf("this edit resumes schedule %s, which a kill suspended at revision %d", fileID, killed)}
+	resumes := []string{"this edit resumes schedule " + fileID + ", which is held because a kill has stopped it"}
 	require.Equal(t, resumes, diff())
 	require.Equal(t, resumes, scheduledWarnings(f)(apply(&hoistv1.WriteOptions{DryRun: true})))
 	f.apply(fsm.SetPolicy{Scope: dev, Policy: model.Policy{RequiredApprovals: new(1)}})

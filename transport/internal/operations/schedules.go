@@ -67,8 +67,16 @@ func (s Schedules) Pause(ctx context.Context, req Request, scope model.Scope, id
 	})
 }
 
-// Resume resumes schedules. Only the most recent missed run is applied.
+// Resume resumes schedules, of which only the most recent missed run is applied, or one plan of another kind.
 func (s Schedules) Resume(ctx context.Context, req Request, scope model.Scope, ids ...string) (*hoistv1.ScheduleReceipt, error) {
+	if env, exists := s.store.State().Environment(scope.Tenant, scope.Environment); exists && len(ids) == 1 {
+		if _, isRequest := env.Change(ids[0]); isRequest {
+			return s.resumeRequest(ctx, req, scope, ids[0])
+		}
+		if _, isRollout := env.Rollout(ids[0]); isRollout {
+			return s.resumeRollout(ctx, req, scope, ids[0])
+		}
+	}
 	return s.moveSchedule(ctx, req, scope, ids, func(x *model.Schedule) fsm.Command {
 		return fsm.SwitchSchedule{Scope: scope, Flag: x.Flag, Rule: fileRule(x), ID: x.ID, Running: true}
 	})
@@ -185,22 +193,29 @@ func fileSchedules(env *fsm.Environment) (found []model.Override) {
 
 func findSchedule(env *fsm.Environment, id string) (model.Override, error) {
 	for _, x := range slices.Concat(env.Scheduled(), fileSchedules(env), env.EndDateSchedules("")) {
-		if wire.ScheduleID(x.Schedule) == id {
+		if x.Schedule.PublicID() == id {
 			return x, nil
 		}
 	}
+	advice := "`hoist flag schedule list` lists them"
+	if _, isRequest := env.Change(id); isRequest {
+		advice = "that is a change request or promotion; `hoist change get` shows it, and `hoist change cancel` cancels it"
+	} else if _, isRollout := env.Rollout(id); isRollout {
+		advice = "that is a rollout; `hoist rollout status` shows it, and `hoist rollout abort` ends it"
+	}
 	return model.Override{}, problem.WithAdvice(problem.Lookup("schedule", id, &model.Error{Kind: model.KindNotFound, Op: "find schedule",
-		Detail: env.Key() + " has no such schedule"}), "`hoist flag schedule list` lists them")
+		Detail: env.Key() + " has no such schedule"}), advice)
 }
 
-// ListSchedules returns the schedules of an environment that have a flag and a status. An empty filter matches all. A file-defined
-// schedule is listed only while it is paused or suspended, because its file does not show that.
+// ListSchedules returns the schedules of an environment that have a flag and a status. An empty filter matches all.
 func ListSchedules(env *fsm.Environment, flag, status string) ([]*hoistv1.Schedule, error) {
 	var out []*hoistv1.Schedule
-	stopped := slices.DeleteFunc(fileSchedules(env), func(x model.Override) bool { return x.Progress.State == "" })
-	for _, x := range slices.Concat(env.Scheduled(), stopped, env.EndDateSchedules(flag)) {
-		if (flag == "" || x.Flag == flag) && (status == "" || strings.EqualFold(x.ScheduleStatus(), status)) {
-			out = append(out, currentSchedule(env, x))
+	for _, x := range slices.Concat(env.Scheduled(), fileSchedules(env), env.EndDateSchedules(flag)) {
+		if flag != "" && x.Flag != flag {
+			continue
+		}
+		if m := currentSchedule(env, x); status == "" || strings.EqualFold(m.GetStatus(), status) {
+			out = append(out, m)
 		}
 	}
 	return out, CheckOneOf("status", status, model.ScheduleStatuses...)

@@ -13,7 +13,6 @@ import (
 	hoistv1 "github.com/hoistflags/hoist/transport/api/hoist/v1"
 	"github.com/hoistflags/hoist/transport/apierror"
 	"github.com/hoistflags/hoist/transport/internal/operations"
-	"github.com/hoistflags/hoist/transport/wire"
 )
 
 // createCheckoutSchedule creates a schedule, by default for the flag checkout, and returns its ID.
@@ -108,7 +107,7 @@ func TestSchedules_PauseResumeAndDelete(t *testing.T) {
 	f.putFlags(dev, checkoutFlagWith(t, checkoutServingOff+checkoutStaffRule), booleanFlag(t, "search"))
 	f.apply(fsm.PutSchedule{Scope: dev, Schedule: checkoutFileSchedule("staff")})
 	id := createCheckoutSchedule(f, operations.ScheduleRequest{Flag: "search", Action: "DISABLE", Start: timeFromNow(time.Hour)})
-	fileID := wire.ScheduleID(checkoutFileSchedule("staff"))
+	fileID := checkoutFileSchedule("staff").PublicID()
 	list := func(flag, status string) (ids []string) {
 		schedules, err := operations.ListSchedules(f.env(dev), flag, status)
 		require.NoError(t, err)
@@ -122,7 +121,7 @@ func TestSchedules_PauseResumeAndDelete(t *testing.T) {
 		require.NoError(t, err)
 		return out.GetSchedule()
 	}
-	require.Equal(t, []string{id}, list("", ""), "a running schedule from a file is not listed")
+	require.Equal(t, []string{id, fileID}, list("", ""))
 	require.Nil(t, act(f.Schedules.Pause, fileID, &hoistv1.WriteOptions{DryRun: true}))
 	require.Equal(t, "paused", act(f.Schedules.Pause, fileID).GetStatus())
 	require.Equal(t, []string{id, fileID}, list("", ""))

@@ -60,8 +60,8 @@ func TestTargetingWarning_OmitsFlagWithOneVariantOrRollout(t *testing.T) {
 	requireWarning(t, "", f.mustPut(dev, single), problem.NoDifference)
 
 	startCheckoutRollout(f)
-	require.Empty(t, f.mustPut(dev, checkoutFlagWith(t, checkoutServingOff+checkoutStaffRule)).GetWarnings(),
-		"the rule keeps its users out of the rollout")
+	// The rule keeps its users out of the rollout.
+	requireWarning(t, "", f.mustPut(dev, checkoutFlagWith(t, checkoutServingOff+checkoutStaffRule)), problem.NoDifference)
 }
 
 func TestTargetingWarning_ReportsRedundantRuleWhenEnablingIsScheduled(t *testing.T) {

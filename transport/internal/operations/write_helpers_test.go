@@ -264,3 +264,11 @@ func (f *fixture) applyAsController(c fsm.Command) {
 func (f *fixture) changedItems(id string) []*hoistv1.ChangedItem {
 	return operations.ChangedItems(f.state(), f.env(dev), f.storedChange(id))
 }
+
+// holdPlans stores the holds in dev, as the controller does after a stop.
+func (f *fixture) holdPlans() {
+	f.t.Helper()
+	if env := f.env(dev); env.HasPendingStops() {
+		f.applyAsController(f.state().EvaluateStops(env))
+	}
+}

@@ -32,6 +32,9 @@ func (w *checkedWrite) buildCommand(state *fsm.State) (fsm.Command, error) {
 		return nil, err
 	}
 	cmd = w.text.normalizeCommand(cmd)
+	if put, isPut := cmd.(fsm.PutFlag); isPut && w.Options.GetStartAt() == "" {
+		cmd = state.WithCuts(put, w.Options.GetNamedPaths())
+	}
 	w.SetCommand(state, cmd)
 	w.schedulesWork = schedulesWork(cmd)
 	w.guard.noteObjects(cmd)

@@ -55,6 +55,7 @@ const (
 	Guard         Code = "guard"                 // a guard is ignored, doubtful or still running
 	FailedBefore  Code = "failed-before"         // the write serves again what has failed a guard or a rollout
 	WeakenedKill  Code = phrase.CodeWeakenedKill // an object may serve what a kill has turned off
+	Held          Code = "held"                  // a stop holds a plan
 	KeptOff       Code = "kept-off"              // an emergency stop left a rollout or an experiment in effect
 	UnsafeToShip  Code = "unsafe-to-ship"
 	NoMatch       Code = "no-match"   // a name in the write refers to nothing

@@ -75,6 +75,8 @@ type changeBody struct {
 	Blockers []blockerBody `json:"blockers,omitempty"`
 	// Why the change request does less than its author was shown: a part is overtaken, or it has lost its effect.
 	Notice string `json:"notice,omitempty"`
+	// The stop that holds it.
+	HeldBy string `json:"heldBy,omitempty"`
 	// Problems that applying the change now would cause for clients. They are set only when you get a single change request by its ID.
 	Warnings      []string         `json:"warnings,omitempty"`
 	Guard         *changeGuardBody `json:"guard,omitzero"`
@@ -94,6 +96,7 @@ func changeBodyOf(v *operations.ChangeView) changeBody {
 		AppliedAt: formatTimeOrNull(c.ExecutedAt), Reason: fsm.Reword(c.Cause), CorrelationID: c.Correlation, ObjectRevision: c.Revision,
 		CurrentValue: jsontext.Value("null"), ProposedValue: jsontext.Value("null"), ChangeType: strings.ToUpper(string(c.Kind))}
 	b.Guard, b.Blockers, b.Notice = changeGuardBodyOf(env, c), blockerBodies(v.Blockers()), c.Notice
+	b.HeldBy = wire.EncodeHold(c.Hold).GetReason()
 	if c.StartAt != 0 {
 		b.StartAt = formatTime(c.StartAt)
 	}

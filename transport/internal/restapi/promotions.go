@@ -11,6 +11,7 @@ import (
 	"github.com/hoistflags/hoist/transport/auth"
 	"github.com/hoistflags/hoist/transport/internal/operations"
 	"github.com/hoistflags/hoist/transport/rest"
+	"github.com/hoistflags/hoist/transport/wire"
 )
 
 const promotionPath = configPath + "/promotions"
@@ -118,6 +119,8 @@ type (
 		Blockers []blockerBody `json:"blockers,omitempty"`
 		// Set if the promotion has lost its effect.
 		Notice string `json:"notice,omitempty"`
+		// The stop that holds it.
+		HeldBy string `json:"heldBy,omitempty"`
 		// Why the promotion failed or was rejected.
 		Reason string `json:"reason,omitempty"`
 		// The approvals that a requested rollback of the promotion has received so far.
@@ -163,6 +166,7 @@ func promotionBodyOf(v *operations.ChangeView) promotionBody {
 		Revision: c.Revision,
 	}
 	b.Blockers, b.Notice = blockerBodies(v.Blockers()), v.Change.Notice
+	b.HeldBy = wire.EncodeHold(v.Change.Hold).GetReason()
 	if c.StartAt != 0 {
 		b.StartAt = formatTime(c.StartAt)
 	}

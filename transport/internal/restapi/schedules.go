@@ -180,6 +180,8 @@ type (
 		NextRun  string `json:"nextRun,omitempty"`
 		// Why the schedule's next run would be skipped if it were due now.
 		Blocker string `json:"blocker,omitempty"`
+		// The stop that holds the schedule.
+		HeldBy string `json:"heldBy,omitempty"`
 		// Set if the waiting schedule has lost its effect.
 		Notice      string           `json:"notice,omitempty"`
 		TargetValue *evaluator.Value `json:"targetValue,omitzero"`
@@ -231,6 +233,7 @@ func scheduleBodyOf(m *hoistv1.Schedule, at *rest.Position) scheduleBody {
 		Position:       at,
 		Blocker:        m.GetBlocker(),
 		Notice:         m.GetNotice(),
+		HeldBy:         m.GetHold().GetReason(),
 		CreatedBy:      actorBody{by.GetEmail(), by.GetId(), by.GetOwner(), by.GetTokenId(), by.GetKind()},
 	}
 	if m.GetCron() != "" {

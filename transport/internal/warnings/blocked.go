@@ -90,6 +90,9 @@ func (*Checker) conflictWarnings(_ context.Context, w *Write) (warnings problem.
 		return nil
 	}
 	for _, c := range slices.Backward(env.Changes()) {
+		if c.Hold != nil { // resuming it settles the conflict
+			continue
+		}
 		if c.Status == fsm.ChangeScheduled || c.Footprint == nil || c.Footprint.OutdatedAt != w.Receipt.GetRevision() || c.Oversized() ||
 			!changereview.HasConflict(w.After, env, c.ID) || changereview.HasConflict(w.Before, old, c.ID) {
 			continue

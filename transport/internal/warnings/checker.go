@@ -51,7 +51,7 @@ var warningChecks = []warningCheck{
 	(*Checker).changeWarnings,
 	(*Checker).emptyScheduleWarnings,
 	(*Checker).outdatedWarnings,
-	(*Checker).stoppedWarnings,
+	(*Checker).heldWarnings,
 	(*Checker).defaultPolicyWarnings,
 	(*Checker).clientWarnings,
 	(*Checker).approverWarnings,

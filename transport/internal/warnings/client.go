@@ -130,7 +130,7 @@ func (checker *Checker) Review(ctx context.Context, preview *changereview.Previe
 			Action: fsm.ChangeActionApply,
 		}
 		notes := scheduleNotesOf(state, apply)
-		warnings = slices.Concat(undoWarnings(state.UndoRisksOf(apply)), OfSeveralKills(env, c.Commands()), notes.resumed, notes.stopped)
+		warnings = slices.Concat(undoWarnings(state.UndoRisksOf(apply)), OfSeveralKills(env, c.Commands()), notes.resumed)
 	}
 	warnings = append(previewDriftWarnings(preview, maxReviewedDrift), warnings...)
 	warnings = slices.Concat(

@@ -152,15 +152,9 @@ func (f recheckForecast) warningAbout(env *fsm.Environment, c *fsm.Change) probl
 			warning := problem.New(problem.Weakened, "%s changes the effect of %s: %s", f.subject, name, event.Comment)
 			return problem.List{warning.About(model.ObjectChange, c.ID)}
 		}
-	case event.Action == eventReset && !stillRuns && !isStoppedByMitigation(c, f.revision) && earlier.Uncovered() == "":
+	case event.Action == eventReset && !stillRuns && earlier.Uncovered() == "":
 		warning := problem.New(problem.OpenRequest, "%s changes the effect of %s, which must then be approved again", f.subject, name)
 		return problem.List{warning.About(model.ObjectChange, c.ID)}
 	}
 	return nil
-}
-
-// isStoppedByMitigation reports whether the write at a revision was a mitigation that cleared the approvals or the scheduling of a request.
-func isStoppedByMitigation(c *fsm.Change, revision uint64) bool {
-	return c.Open() && c.Revision == revision && c.Events[len(c.Events)-1].Action == eventReset &&
-		(c.Footprint == nil || c.Footprint.OutdatedAt != revision)
 }

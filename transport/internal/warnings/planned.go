@@ -1,9 +1,6 @@
 package warnings
 
 import (
-	"cmp"
-	"context"
-	"slices"
 	"strings"
 
 	"github.com/hoistflags/hoist/fsm"
@@ -56,26 +53,4 @@ func overridingWarning(state *fsm.State, before, after *fsm.Environment, key str
 	}
 	warning := scheduleWarning(o.Schedule, "schedule %s %s flag %s at %s", o.Schedule.ID, action, key, problem.TimeText(at))
 	return problem.List{warning.WithTime(at).WithCommand(purpose, "hoist flag schedule pause "+o.Schedule.ID)}
-}
-
-// stoppedWarnings names the requests and promotions whose approvals and scheduling a mitigation has cleared.
-func (*Checker) stoppedWarnings(_ context.Context, w *Write) (warnings problem.List) {
-	const maxNamed = 10
-	env, ok := w.readableEnvironment()
-	revision := w.Receipt.GetRevision()
-	if !ok || !w.Receipt.GetChanged() {
-		return nil
-	}
-	stopped := slices.DeleteFunc(env.Changes(), func(c *fsm.Change) bool { return !isStoppedByMitigation(c, revision) })
-	slices.SortFunc(stopped, func(a, b *fsm.Change) int { return cmp.Compare(a.Created, b.Created) })
-	for _, c := range stopped {
-		remedy := "approved"
-		if c.Required == 0 {
-			remedy = "scheduled or applied"
-		}
-		warning := problem.New(problem.ApprovalsCleared, "%s does not run until it is %s again, because %s",
-			changereview.Name(c), remedy, c.Events[len(c.Events)-1].Comment)
-		warnings = append(warnings, warning.About(model.ObjectChange, c.ID))
-	}
-	return warnings.Limit(maxNamed, "%d more change requests and promotions were stopped")
 }

@@ -11,12 +11,10 @@ import (
 	"github.com/hoistflags/hoist/evaluator"
 	"github.com/hoistflags/hoist/fsm"
 	"github.com/hoistflags/hoist/fsm/model"
-	"github.com/hoistflags/hoist/fsm/replay/flagrule"
 	"github.com/hoistflags/hoist/fsm/replay/itemnode"
 	hoistv1 "github.com/hoistflags/hoist/transport/api/hoist/v1"
 	"github.com/hoistflags/hoist/transport/internal/changereview"
 	"github.com/hoistflags/hoist/transport/internal/problem"
-	"github.com/hoistflags/hoist/transport/wire"
 )
 
 // maxScheduleWarnings limits the warnings about schedules, because REST returns each in a header.
@@ -29,8 +27,8 @@ const objectSchedule model.ObjectKind = "schedule"
 type scheduleNotes struct {
 	keys     []string        // the flags with overrides or scheduled requests that it writes or proposes to write, even without a change
 	switched map[string]bool // the flags that it enables or disables
-	resumed  problem.List    // warnings about the suspended schedules that it resumes
-	stopped  problem.List    // warnings about the schedules that its unkills do not resume
+	resumed  problem.List    // warnings about the held schedules that it resumes
+	lifted   []string        // the flags whose kill or disable it ends, or proposes to end
 }
 
 // scheduleNotesOf returns the notes of a command. Their keys omit flag files, whose response has warnings of its own.
@@ -54,11 +52,11 @@ func scheduleNotesOf(state *fsm.State, cmd fsm.Command) (notes scheduleNotes) {
 			case fsm.ChangeActionApply:
 				commands = change.Commands()
 			case fsm.ChangeActionApprove:
-				return scheduleNotes{resumed: resumeWarnings(env, change.Commands()), stopped: unkillWarnings(env, change.Commands())}
+				return scheduleNotes{resumed: resumeWarnings(env, change.Commands()), lifted: liftedFlags(change.Commands())}
 			}
 		}
 	}
-	notes = scheduleNotes{switched: map[string]bool{}, resumed: resumeWarnings(env, commands), stopped: unkillWarnings(env, commands)}
+	notes = scheduleNotes{switched: map[string]bool{}, resumed: resumeWarnings(env, commands), lifted: liftedFlags(commands)}
 	scheduled := sync.OnceValue(env.ScheduledChanges)
 	for _, c := range commands {
 		switch c.(type) {
@@ -99,32 +97,12 @@ func resumeWarnings(env *fsm.Environment, commands []fsm.Command) (warnings prob
 	return warnings
 }
 
-// unkillWarnings names the schedules that stay stopped after the unkills among the commands.
-func unkillWarnings(env *fsm.Environment, commands []fsm.Command) (warnings problem.List) {
-	for _, c := range commands {
-		if _, isUnkill := c.(fsm.Unkill); !isUnkill {
-			continue
-		}
-		for _, x := range env.Overrides(fsm.TargetOf(c).Key) {
-			isStopped := x.Schedule != nil && (x.Progress.State == model.ScheduleSuspended || x.Progress.State == model.SchedulePaused)
-			if isStopped {
-				id := wire.ScheduleID(x.Schedule)
-				warning := scheduleWarning(x.Schedule, "schedule %s of flag %s is %s, and an unkill does not resume it",
-					id, x.Flag, x.Progress.State)
-				warnings = append(warnings, warning.WithCommand("to resume it", "hoist flag schedule resume "+id))
-			}
-		}
-	}
-	return warnings.Limit(maxScheduleWarnings, "%d more schedules stay stopped")
-}
-
 func scheduleWarning(s *model.Schedule, format string, args ...any) problem.Problem {
-	return problem.New(problem.Scheduled, format, args...).About(objectSchedule, wire.ScheduleID(s))
+	return problem.New(problem.Scheduled, format, args...).About(objectSchedule, s.PublicID())
 }
 
 func describeResume(x *model.Override) string {
-	return fmt.Sprintf("this edit resumes schedule %s, which a kill %s at revision %d",
-		wire.ScheduleID(x.Schedule), x.Progress.State, x.Revision)
+	return fmt.Sprintf("this edit resumes schedule %s, which is held because %s", x.Schedule.PublicID(), fsm.ScheduleHold(*x).Reason)
 }
 
 // scheduleWarnings reports the occurrences that a write ends, the schedules that hide it or that it resumes, and the
@@ -132,10 +110,6 @@ func describeResume(x *model.Override) string {
 func (*Checker) scheduleWarnings(_ context.Context, w *Write) (warnings problem.List) {
 	notes, state, receipt := w.schedules, w.After, w.Receipt
 	warnings = notes.resumed
-	isDirect := !w.OpensRequest && w.Options.GetChangeId() == "" && w.Target.Object != model.ObjectChange
-	if !isDirect {
-		warnings = append(warnings, notes.stopped...) // after a direct unkill, the CLI lists them itself
-	}
 	if len(notes.keys) == 0 {
 		return warnings
 	}
@@ -164,16 +138,13 @@ func (*Checker) scheduleWarnings(_ context.Context, w *Write) (warnings problem.
 		}
 		if record, ok := env.Flag(key); ok {
 			warnings = append(warnings, hidingScheduleWarnings(env, record.Flag(), true)...)
-			if isDirect {
-				warnings = append(warnings, hiddenEmergencyWarning(env, record.Flag())...)
-			}
 		}
 	}
 	return warnings.Limit(maxScheduleWarnings, "%d more warnings about schedules")
 }
 
 // OfManifestSchedules reports the schedules outside the files that hide what the files declare, and the schedules in
-// the files that stay paused or suspended.
+// the files that stay paused or held.
 func OfManifestSchedules(
 	env *fsm.Environment, files fsm.Content, written map[string]bool, isDiff bool,
 ) (warnings []*hoistv1.ManifestWarning) {
@@ -184,7 +155,7 @@ func OfManifestSchedules(
 				warning.Command = strings.TrimSuffix(warning.Command, ChangeOption) + " -e " + env.Key() + ChangeOptionIn(env)
 			}
 			hasNoEnd := slices.ContainsFunc(env.Overrides(f.Key), func(x model.Override) bool {
-				return x.Schedule != nil && x.Schedule.End == "" && warning.Object == string(objectSchedule)+"/"+wire.ScheduleID(x.Schedule)
+				return x.Schedule != nil && x.Schedule.End == "" && warning.Object == string(objectSchedule)+"/"+x.Schedule.PublicID()
 			})
 			warnings = append(warnings, &hoistv1.ManifestWarning{Flag: f.Key, Kind: "scheduled", Message: warning.Error(),
 				Informational: isInformationalSchedule(f.Key, written, isDiff && hasNoEnd)})
@@ -195,7 +166,7 @@ func OfManifestSchedules(
 			if x.Owner == s.Owner() && x.Progress.State != "" && x.Schedule.Equal(s) {
 				warnings = append(warnings, &hoistv1.ManifestWarning{Flag: s.Flag, Kind: "scheduled", Message: fmt.Sprintf(
 					"schedule %[1]s is %[2]s since revision %[3]d; to resume it: hoist flag schedule resume %[1]s",
-					wire.ScheduleID(s), x.Progress.State, x.Revision), Informational: isInformationalSchedule(s.Flag, written, false)})
+					s.PublicID(), x.ScheduleStatus(), x.Revision), Informational: isInformationalSchedule(s.Flag, written, false)})
 			}
 		}
 	}
@@ -266,7 +237,7 @@ func hidingScheduleWarnings(env *fsm.Environment, declared *evaluator.Flag, with
 		return nil
 	}
 	for _, x := range overrides {
-		if x.Schedule == nil || x.Effect == nil || x.Schedule.Declared() && !withFileSchedules {
+		if x.Schedule == nil || x.Effect == nil || x.Progress.Cut != nil || x.Schedule.Declared() && !withFileSchedules {
 			continue
 		}
 		text := describeHiddenPart(declared, model.Effective(declared, overrides), x)
@@ -285,23 +256,6 @@ func hidingScheduleWarnings(env *fsm.Environment, declared *evaluator.Flag, with
 		}
 	}
 	return warnings
-}
-
-// hiddenEmergencyWarning offers a kill if a schedule hides a reduction, and ending the schedule would have to wait for an approval.
-func hiddenEmergencyWarning(env *fsm.Environment, declared *evaluator.Flag) problem.List {
-	overrides := env.Overrides(declared.Key)
-	if !env.Policy().Protects(env.Key()) || model.Killed(overrides) || !model.Effective(declared, overrides).Enabled {
-		return nil
-	}
-	for _, x := range overrides {
-		own := model.ServeAt(declared, x.Controls)
-		setsVariants := x.Schedule != nil && x.Effect != nil && x.Effect.Enabled == nil
-		if setsVariants && own != nil && flagrule.IsMoreOff(declared, *own, x.Effect.Serve) {
-			warning := scheduleWarning(x.Schedule, "ending schedule %s needs an approval", wire.ScheduleID(x.Schedule))
-			return problem.List{warning.WithCommand("to turn the flag off for all users now", "hoist flag kill "+x.Flag)}
-		}
-	}
-	return nil
 }
 
 // describeHiddenPart describes how the part that a schedule controls differs between a definition and the served flag, or returns "".
@@ -368,7 +322,7 @@ func describeServe(s *evaluator.Serve) string {
 func HoldingSchedule(env *fsm.Environment, key string, enabled bool) string {
 	for _, x := range env.Overrides(key) {
 		if x.Effect != nil && x.Effect.Enabled != nil && *x.Effect.Enabled == enabled {
-			return wire.ScheduleID(x.Schedule)
+			return x.Schedule.PublicID()
 		}
 	}
 	return ""

@@ -10,7 +10,6 @@ import (
 	"github.com/hoistflags/hoist/fsm/model"
 	"github.com/hoistflags/hoist/fsm/replay/routetarget"
 	"github.com/hoistflags/hoist/transport/internal/problem"
-	"github.com/hoistflags/hoist/transport/wire"
 )
 
 // flagEdit is one flag before and after a write.
@@ -94,7 +93,7 @@ func lostLaunchWarning(edit flagEdit, startTime int64) problem.List {
 		if x.Schedule == nil || x.Schedule.Action != model.ActionEnable || x.ScheduleStatus() != "waiting" {
 			continue
 		}
-		switch id, off := wire.ScheduleID(x.Schedule), f.Off; {
+		switch id, off := x.Schedule.PublicID(), f.Off; {
 		case !precedesWrite(x.Next()):
 			return problem.List{scheduleWarning(x.Schedule,
 				"schedule %s will no longer release flag %s: it only enables the flag, whose default is now %s", id, key, off)}

@@ -1,6 +1,7 @@
 package warnings
 
 import (
+	"cmp"
 	"slices"
 	"time"
 
@@ -39,6 +40,10 @@ type Write struct {
 	Preview        changereview.Preview // of the change request that the write leaves pending; computed on first use
 
 	itemEffect *fsm.WriteEffect // the cache of ItemEffect
+
+	// Set by PredictHolds.
+	simulatedRevision uint64 // of a dry run
+	lacksHolds        bool   // After lacks the verdicts on some possible stops
 }
 
 // commandSummary is what only the checks need to know about a command.
@@ -135,7 +140,7 @@ func MayLaunch(cmd fsm.Command) bool {
 // revision returns the revision that the write has in the state after it, also for a dry run.
 func (w *Write) revision() uint64 {
 	if w.Receipt.GetDryRun() {
-		return w.After.Index()
+		return cmp.Or(w.simulatedRevision, w.After.Index())
 	}
 	return w.Receipt.GetRevision()
 }

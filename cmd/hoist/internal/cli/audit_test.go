@@ -10,6 +10,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/hoistflags/hoist/cmd/hoist/internal/failure"
+	"github.com/hoistflags/hoist/cmd/hoist/internal/hoisttest"
 )
 
 func TestAudit_ListExportAndVerify(t *testing.T) {
@@ -124,9 +125,9 @@ func TestSchedule_Lifecycle(t *testing.T) {
 	mustRun(t, "flag", "schedule", "pause", id)
 	require.Contains(t, mustRun(t, "flag", "schedule", "get", id), "paused")
 	mustRun(t, "flag", "schedule", "resume", id)
-	mustRun(t, "flag", "enable", "checkout")
+	mustRun(t, "flag", "set", "checkout", "--default", "on")
 	mustRun(t, "flag", "kill", "checkout")
-	require.Contains(t, mustRun(t, "flag", "schedule", "list", "--status", "suspended"), id)
+	hoisttest.WaitFor(t, "the hold", func() bool { return strings.Contains(mustRun(t, "flag", "schedule", "list", "--status", "held"), id) })
 	mustRun(t, "flag", "schedule", "delete", id)
 	require.NotContains(t, mustRun(t, "flag", "schedule", "list"), id)
 	mustRun(t, "flag", "schedule", "create", "checkout", "--percentage", "12.5%", "--cron", "0 9 * * 1-5", "--timezone", "America/New_York")

@@ -32,12 +32,11 @@ func TestDiff_NamesKillsAndSchedulesWithoutEnd(t *testing.T) {
 	require.Contains(t, diff, "flag a serves off to all users, because schedule")
 	require.NotContains(t, diff, "flag b")
 
-	mustRunLine(t, "flag schedule create a --value on --at +1h")
+	mustRunLine(t, "flag schedule create a --enable --at +1h")
 	mustRunLine(t, "flag kill a")
 	require.Contains(t, mustRunLine(t, "diff "+file), "flag a is killed")
 	require.NotContains(t, mustRunLine(t, "apply "+file), "warning")
-	require.Contains(t, mustRunLine(t, "flag unkill a --change Resume"), "an unkill does not resume it")
-	require.Contains(t, mustRunLine(t, "change get "+listOpenRequests(t)[0]), "an unkill does not resume it")
+	require.Contains(t, mustRunLine(t, "flag unkill a --change Resume"), "stays held")
 }
 
 func TestDiffAndExport_NameRequestThatHoldsDifference(t *testing.T) {

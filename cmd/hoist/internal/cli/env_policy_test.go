@@ -130,7 +130,7 @@ func TestChange_ReportsBlockers(t *testing.T) {
 	applied := runHoist(t, "change", "apply", owner)
 	require.Regexp(t, `warning: change request `+launch+
 		` .* will fail at its scheduled time, 209[89]-\S+ \S+: flag "beta" was changed`, applied.Stderr)
-	require.NotContains(t, runHoist(t, "flag", "kill", "beta").Stderr, "warning", "only the write that blocks it warns")
+	require.NotContains(t, runHoist(t, "flag", "kill", "beta").Stderr, "will fail", "only the write that blocks it warns")
 
 	got := runHoist(t, "change", "get", spare)
 	require.Contains(t, got.Stdout, `cannot be applied: flag "beta" was changed`)

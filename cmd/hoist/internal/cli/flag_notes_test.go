@@ -1,6 +1,7 @@
 package cli
 
 import (
+	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -8,17 +9,18 @@ import (
 	"github.com/hoistflags/hoist/cmd/hoist/internal/failure"
 )
 
-func TestFlagKill_NamesSuspendedSchedules(t *testing.T) {
+func TestFlagKill_NamesHeldSchedules(t *testing.T) {
 	startDevServer(t)
-	mustRun(t, "flag", "create", "sale", "--enabled")
+	mustRun(t, "flag", "create", "sale", "--split", "on=10%", "--enabled")
 	mustRun(t, "flag", "create", "other", "--enabled")
-	mustRun(t, "flag", "schedule", "create", "sale", "--disable", "--at", "2099-01-01T00:00:00Z")
-	const note = `schedule (s\d+) of flag sale is suspended.*hoist flag schedule resume s\d+`
+	mustRun(t, "flag", "schedule", "create", "sale", "--percentage", "50", "--at", "2099-01-01T00:00:00Z")
+	const note = `schedule (s\d+) of flag sale (is|stays) held.*hoist flag schedule resume s\d+`
 	require.Regexp(t, note, runForOutput(t, "flag", "kill", "sale"))
 	require.Regexp(t, note, runForOutput(t, "flag", "undo", "sale", "--yes"))
+	mustRun(t, "flag", "schedule", "resume", strings.TrimSpace(mustRun(t, "flag", "schedule", "list", "-o", "name")))
 	require.Regexp(t, note, runForOutput(t, "flag", "kill", "sale", "other"))
 	require.Regexp(t, note, runForOutput(t, "flag", "unkill", "sale"))
-	require.NotContains(t, runForOutput(t, "flag", "unkill", "other"), "suspended")
+	require.NotContains(t, runForOutput(t, "flag", "unkill", "other"), "held")
 }
 
 func TestFlagTarget_ReportsDisabledFlagInChangeRequest(t *testing.T) {

@@ -75,9 +75,9 @@ func TestScheduleList_NamesPlannedWritesAndOvertakenRaises(t *testing.T) {
 
 	outputOf(t, "rollout promote search --full --reason ready")
 	list := outputOf(t, "flag schedule list search")
-	require.Regexp(t, `(?s)will be skipped.*search +request .* blocked +2099-02`, list)
+	require.Regexp(t, `(?s)search +request .* blocked +2099-02.*will be skipped`, list)
 	require.NotContains(t, list, "2099-03")
-	require.NotContains(t, mustRun(t, "flag", "schedule", "list"), "request", "piped rows are schedules")
+	require.Regexp(t, `^s\d+\n$`, mustRun(t, "flag", "schedule", "list", "-o", "name"), "the other commands accept only schedules")
 	require.NotContains(t, outputOf(t, "eval search --user ann --at 2099-04-01T09:00Z"), "SPLIT")
 }
 
@@ -100,7 +100,7 @@ func TestFlagSet_KeepsTheUsersOfAnAbortedRollout(t *testing.T) {
 	require.Equal(t, before, servedUsers())
 }
 
-func TestFlagSet_OffersAKillIfAScheduleHidesAnEmergencyChange(t *testing.T) {
+func TestFlagSet_CutsUnderAScheduleInAnEmergency(t *testing.T) {
 	t.Parallel()
 	startDevServer(t)
 	outputOf(t, "flag create search --split on=0.002% --enabled")
@@ -108,9 +108,7 @@ func TestFlagSet_OffersAKillIfAScheduleHidesAnEmergencyChange(t *testing.T) {
 	outputOf(t, "env policy --protected")
 	isServed := func() bool { return strings.Contains(outputOf(t, "eval search --user ann"), "true") }
 	require.Eventually(t, isServed, time.Minute, 100*time.Millisecond)
-	warnings := outputOf(t, "flag set search --split on=0.001% --comment errors")
-	require.Contains(t, outputOf(t, regexp.MustCompile(`flag schedule delete .*`).FindString(warnings)), "opened")
-	outputOf(t, regexp.MustCompile(`flag kill .*`).FindString(warnings))
+	require.Contains(t, outputOf(t, "flag set search --split on=0.001% --comment errors"), "is held")
 	require.False(t, isServed())
 }
 

@@ -46,18 +46,19 @@ func TestFlagDisable_EndsScheduledLaunch(t *testing.T) {
 		require.Equal(t, hidden[0] != "apply", strings.Contains(got.Stderr, "keeps it enabled"), "an apply of unchanged files is silent")
 	}
 
-	const ends = `ends the occurrence of schedule s\d+ that kept flag launch enabled; schedule s\d+ enables it again at 209[89]-`
+	const ends = `ends the occurrence of schedule s\d+ that kept flag launch enabled`
 	require.Regexp(t, ends, stderrOf("flag", "disable", "launch", "--dry-run"))
 	require.Regexp(t, ends, stderrOf("flag", "disable", "launch", "--change", "stop"))
 	require.True(t, isOn())
-	require.Regexp(t, ends, stderrOf("flag", "disable", "launch"))
+	require.Regexp(t, ends+`; no running schedule will enable it again\n.*schedule s\d+ of flag launch is held`,
+		stderrOf("flag", "disable", "launch"))
 	require.False(t, isOn())
 	require.Contains(t, runHoist(t, "flag", "undo", "launch").Stderr, "hoist flag schedule --help")
-	require.Regexp(t, `schedule s\d+ enables flag launch at 209[89]-`, stderrOf("flag", "disable", "launch"))
+	require.NotContains(t, mustRun(t, "eval", "launch", "--at", "2099-02-01T00:00:00Z"), "true")
 	require.NotContains(t, stderrOf("flag", "enable", "launch"), "scheduled:")
 }
 
-func TestFileSchedule_ShowsAndEndsSuspension(t *testing.T) {
+func TestFileSchedule_ShowsAndEndsAHold(t *testing.T) {
 	t.Parallel()
 	startDevServer(t)
 	outputOf := func(args ...string) string {
@@ -78,10 +79,10 @@ schedules:
 		return file
 	}
 	file, edited := fileWithYear("2098"), fileWithYear("2099")
-	require.NotContains(t, outputOf("apply", file)+outputOf("diff", file), "suspended")
+	require.NotContains(t, outputOf("apply", file)+outputOf("diff", file), "held")
 	mustRun(t, "flag", "kill", "--all-rollouts")
-	require.Contains(t, outputOf("flag", "get", "a"), "schedule/default (suspended)")
-	require.Regexp(t, `a:default .* suspended`, outputOf("flag", "schedule", "list"))
+	require.Contains(t, outputOf("flag", "get", "a"), "schedule/default (held)")
+	require.Regexp(t, `a:default .* held`, outputOf("flag", "schedule", "list"))
 	require.NotContains(t, outputOf("export"), "omits")
 	for _, verb := range []string{"diff", "apply"} {
 		require.Contains(t, outputOf(verb, file, "-o", "json"), "to resume it: hoist flag schedule resume a:default")
@@ -111,7 +112,7 @@ schedules:
   - {flag: retiring, variant: "off", base: "on", levels: [*past, {at: "2099-01-01T00:00:00Z", weight: 0}]}
   - {flag: released, variant: "on", base: "off", levels: [*past]}
 `))
-	const counts = "0 rollouts of dev ended, 1 schedule suspended, 1 schedule paused to keep users off"
+	const counts = "0 rollouts of dev ended, 1 schedule held, 1 schedule held while keeping users off"
 	require.Contains(t, mustRun(t, "flag", "kill", "--all-rollouts", "--dry-run"), counts)
 	require.Contains(t, mustRun(t, "flag", "kill", "--all-rollouts"), counts)
 	mustFail(t, failure.ExitFailed, "hoist flag schedule resume", "flag", "undo", "released")

@@ -109,12 +109,12 @@ func TestTerminal_ShowsFlagsAndSegments(t *testing.T) {
 		mustRun(t, "flag", "get", "banner-text"), "a pipe gets rows")
 }
 
-func TestTerminal_ShowsSuspendedSchedules(t *testing.T) {
+func TestTerminal_ShowsHeldSchedules(t *testing.T) {
 	startDevServer(t)
-	mustRun(t, "flag", "create", "sale", "--enabled")
-	mustRun(t, "flag", "schedule", "create", "sale", "--disable", "--at", "2099-01-01T00:00:00Z")
+	mustRun(t, "flag", "create", "sale", "--split", "on=10%", "--enabled")
+	mustRun(t, "flag", "schedule", "create", "sale", "--percentage", "50", "--at", "2099-01-01T00:00:00Z")
 	assert.Regexp(t, `(?m)^ +hoist flag schedule resume s\d+ -e dev$`, runOnTerminal(t, nil, "flag", "kill", "sale"))
-	assert.Regexp(t, `Schedules +s\d+ \(suspended\)\nResume +hoist flag schedule resume s\d+ -e dev\n`,
+	assert.Regexp(t, `Held +s\d+, because flag sale was killed.*\nResume +hoist flag schedule resume s\d+ -e dev\n`,
 		runOnTerminal(t, []string{"NO_COLOR=1"}, "flag", "get", "sale"))
 }
 

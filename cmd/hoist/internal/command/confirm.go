@@ -96,3 +96,18 @@ func readReply(ctx context.Context, r io.Reader) (reply string, complete bool) {
 		return "", false
 	}
 }
+
+// ConfirmEffect shows an operator at a terminal what a write would do, and asks. It does nothing for a script, for a dry run, or with --yes.
+func ConfirmEffect[T writeResponse](
+	ctx context.Context, a *App, w *Writing, call func(context.Context, *hoistv1.WriteOptions) (T, error),
+) error {
+	if w.terminal == nil || w.confirmed || w.DryRun || w.GoesIntoRequest() {
+		return nil
+	}
+	trial := *w
+	trial.DryRun = true
+	if _, err := Send(ctx, a, &trial, call); err != nil {
+		return err
+	}
+	return a.AskToContinue(ctx, w.terminal, "the same command with --yes")
+}

@@ -173,12 +173,10 @@ func (w *Writing) ForbidReplacing(cmd *cobra.Command) {
 func (w *Writing) options() *hoistv1.WriteOptions {
 	o := &hoistv1.WriteOptions{RequestId: uuid.NewString(), Comment: w.Comment, DryRun: w.DryRun,
 		ChangeTitle: w.Change, ChangeId: w.EditChange, ReplaceChange: w.ReplaceChange,
-		StartAt: string(w.startAt), Guard: w.guard.duration, GuardTemplate: w.guard.template, Confirmed: w.confirmed}
+		StartAt: string(w.startAt), Guard: w.guard.duration, GuardTemplate: w.guard.template, Confirmed: w.confirmed,
+		NamedPaths: w.Named}
 	if w.Conditional {
 		o.ExpectedRevision = &w.IfRevision
-	}
-	if w.GoesIntoRequest() {
-		o.NamedPaths = w.Named
 	}
 	return o
 }
@@ -480,4 +478,15 @@ func needsOperator(ctx context.Context, n *remote.Node, receipt *hoistv1.Receipt
 		}
 	}
 	return false
+}
+
+// ChangeOption returns what an advised command needs to edit the environment. If the policy cannot be read, that command reports why.
+func ChangeOption(ctx context.Context, n *remote.Node) string {
+	list, _ := n.Envs.List(ctx, &hoistv1.ListEnvironmentsRequest{})
+	for _, e := range list.GetEnvironments() {
+		if e.GetKey() == n.Environment && e.GetPolicy().GetProtected() {
+			return " --change TITLE"
+		}
+	}
+	return ""
 }

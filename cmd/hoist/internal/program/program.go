@@ -52,8 +52,13 @@ func Run(ctx context.Context, args []string, vars input.Variables, stdout, stder
 		addCompletion(a, root)
 	}
 	root.SetArgs(args)
-	if found, _, err := root.Find(args); err == nil && found.HasSubCommands() && slices.Contains(args, "--help") {
-		found.FParseErrWhitelist.UnknownFlags = true // options such as --addr belong to its subcommands
+	if found, _, err := root.Find(args); err == nil {
+		if found.HasSubCommands() && slices.Contains(args, "--help") {
+			found.FParseErrWhitelist.UnknownFlags = true // options such as --addr belong to its subcommands
+		}
+		if isWrite := found.Flags().Lookup("dry-run") != nil; isWrite {
+			defer surviveClosedPipes()()
+		}
 	}
 	warnOfRepeatedOptions(a, root, args)
 	command, err := root.ExecuteContextC(ctx)

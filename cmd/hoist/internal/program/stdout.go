@@ -4,6 +4,7 @@ import (
 	"errors"
 	"io"
 	"os"
+	"os/signal"
 	"sync/atomic"
 	"syscall"
 
@@ -42,4 +43,12 @@ func isRegularFile(w io.Writer) bool {
 	}
 	info, err := file.Stat()
 	return err == nil && info.Mode().IsRegular()
+}
+
+// surviveClosedPipes keeps the process running when the reader of its output ends, until stop is called. Many commands print before they
+// write, so a reader such as "head -1" would otherwise decide by its timing whether the write happens.
+func surviveClosedPipes() (stop func()) {
+	signals := make(chan os.Signal, 1)
+	signal.Notify(signals, syscall.SIGPIPE)
+	return func() { signal.Stop(signals) }
 }

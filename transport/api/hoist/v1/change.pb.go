@@ -58,6 +58,8 @@ type Change struct {
 	Blockers []*ChangeBlocker `protobuf:"bytes,23,rep,name=blockers,proto3" json:"blockers,omitempty"`
 	// Why it does less than its author was shown: a part is overtaken, or it has lost its effect. Empty if it has blockers.
 	Notice string `protobuf:"bytes,120,opt,name=notice,proto3" json:"notice,omitempty"`
+	// Set while a stop holds it.
+	Hold *Hold `protobuf:"bytes,130,opt,name=hold,proto3" json:"hold,omitempty"`
 	// How applying it now would harm clients, as in Receipt.warnings. Only Get sets it.
 	Warnings []string `protobuf:"bytes,24,rep,name=warnings,proto3" json:"warnings,omitempty"`
 	// The users and approver groups whose review was requested. The policy alone decides whose approval counts.
@@ -284,6 +286,13 @@ func (x *Change) GetNotice() string {
 		return x.Notice
 	}
 	return ""
+}
+
+func (x *Change) GetHold() *Hold {
+	if x != nil {
+		return x.Hold
+	}
+	return nil
 }
 
 func (x *Change) GetWarnings() []string {
@@ -1463,7 +1472,7 @@ var File_hoist_v1_change_proto protoreflect.FileDescriptor
 
 const file_hoist_v1_change_proto_rawDesc = "" +
 	"\n" +
-	"\x15hoist/v1/change.proto\x12\bhoist.v1\x1a\x1fgoogle/protobuf/timestamp.proto\x1a\x15hoist/v1/common.proto\x1a\x16hoist/v1/rollout.proto\"\xd3\v\n" +
+	"\x15hoist/v1/change.proto\x12\bhoist.v1\x1a\x1fgoogle/protobuf/timestamp.proto\x1a\x15hoist/v1/common.proto\x1a\x16hoist/v1/rollout.proto\"\xf8\v\n" +
 	"\x06Change\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12\x12\n" +
 	"\x04kind\x18\x02 \x01(\tR\x04kind\x12\x16\n" +
@@ -1491,7 +1500,8 @@ const file_hoist_v1_change_proto_rawDesc = "" +
 	"\aallowed\x18\x15 \x03(\tR\aallowed\x12-\n" +
 	"\x06events\x18\x16 \x03(\v2\x15.hoist.v1.ChangeEventR\x06events\x123\n" +
 	"\bblockers\x18\x17 \x03(\v2\x17.hoist.v1.ChangeBlockerR\bblockers\x12\x16\n" +
-	"\x06notice\x18x \x01(\tR\x06notice\x12\x1a\n" +
+	"\x06notice\x18x \x01(\tR\x06notice\x12#\n" +
+	"\x04hold\x18\x82\x01 \x01(\v2\x0e.hoist.v1.HoldR\x04hold\x12\x1a\n" +
 	"\bwarnings\x18\x18 \x03(\tR\bwarnings\x12\x1c\n" +
 	"\treviewers\x18\x19 \x03(\tR\treviewers\x12)\n" +
 	"\aeditors\x18\x1a \x03(\v2\x0f.hoist.v1.ActorR\aeditors\x125\n" +
@@ -1624,14 +1634,15 @@ var file_hoist_v1_change_proto_goTypes = []any{
 	(*MoveChangeResponse)(nil),    // 14: hoist.v1.MoveChangeResponse
 	(*Actor)(nil),                 // 15: hoist.v1.Actor
 	(*timestamppb.Timestamp)(nil), // 16: google.protobuf.Timestamp
-	(*Effect)(nil),                // 17: hoist.v1.Effect
-	(*Problem)(nil),               // 18: hoist.v1.Problem
-	(*RolloutStep)(nil),           // 19: hoist.v1.RolloutStep
-	(*NamedTime)(nil),             // 20: hoist.v1.NamedTime
-	(*ReadOptions)(nil),           // 21: hoist.v1.ReadOptions
-	(*Position)(nil),              // 22: hoist.v1.Position
-	(*WriteOptions)(nil),          // 23: hoist.v1.WriteOptions
-	(*Receipt)(nil),               // 24: hoist.v1.Receipt
+	(*Hold)(nil),                  // 17: hoist.v1.Hold
+	(*Effect)(nil),                // 18: hoist.v1.Effect
+	(*Problem)(nil),               // 19: hoist.v1.Problem
+	(*RolloutStep)(nil),           // 20: hoist.v1.RolloutStep
+	(*NamedTime)(nil),             // 21: hoist.v1.NamedTime
+	(*ReadOptions)(nil),           // 22: hoist.v1.ReadOptions
+	(*Position)(nil),              // 23: hoist.v1.Position
+	(*WriteOptions)(nil),          // 24: hoist.v1.WriteOptions
+	(*Receipt)(nil),               // 25: hoist.v1.Receipt
 }
 var file_hoist_v1_change_proto_depIdxs = []int32{
 	15, // 0: hoist.v1.Change.author:type_name -> hoist.v1.Actor
@@ -1642,47 +1653,48 @@ var file_hoist_v1_change_proto_depIdxs = []int32{
 	16, // 5: hoist.v1.Change.executed_at:type_name -> google.protobuf.Timestamp
 	8,  // 6: hoist.v1.Change.events:type_name -> hoist.v1.ChangeEvent
 	3,  // 7: hoist.v1.Change.blockers:type_name -> hoist.v1.ChangeBlocker
-	15, // 8: hoist.v1.Change.editors:type_name -> hoist.v1.Actor
-	16, // 9: hoist.v1.Change.start_at:type_name -> google.protobuf.Timestamp
-	2,  // 10: hoist.v1.Change.guard:type_name -> hoist.v1.ChangeGuard
-	17, // 11: hoist.v1.Change.effect:type_name -> hoist.v1.Effect
-	18, // 12: hoist.v1.Change.warning_details:type_name -> hoist.v1.Problem
-	18, // 13: hoist.v1.Change.cause_detail:type_name -> hoist.v1.Problem
-	1,  // 14: hoist.v1.Change.review_permission:type_name -> hoist.v1.ReviewPermission
-	18, // 15: hoist.v1.ReviewPermission.denial:type_name -> hoist.v1.Problem
-	18, // 16: hoist.v1.ChangeBlocker.detail:type_name -> hoist.v1.Problem
-	19, // 17: hoist.v1.ChangedItem.steps:type_name -> hoist.v1.RolloutStep
-	6,  // 18: hoist.v1.ChangedItem.details:type_name -> hoist.v1.ChangedDetail
-	20, // 19: hoist.v1.ChangedItem.times:type_name -> hoist.v1.NamedTime
-	5,  // 20: hoist.v1.ChangedItem.last_write:type_name -> hoist.v1.ItemWrite
-	5,  // 21: hoist.v1.ChangedItem.undone_write:type_name -> hoist.v1.ItemWrite
-	16, // 22: hoist.v1.ItemWrite.at:type_name -> google.protobuf.Timestamp
-	15, // 23: hoist.v1.ItemWrite.by:type_name -> hoist.v1.Actor
-	15, // 24: hoist.v1.ChangeApproval.by:type_name -> hoist.v1.Actor
-	16, // 25: hoist.v1.ChangeApproval.at:type_name -> google.protobuf.Timestamp
-	16, // 26: hoist.v1.ChangeEvent.at:type_name -> google.protobuf.Timestamp
-	15, // 27: hoist.v1.ChangeEvent.actor:type_name -> hoist.v1.Actor
-	21, // 28: hoist.v1.GetChangeRequest.read:type_name -> hoist.v1.ReadOptions
-	0,  // 29: hoist.v1.GetChangeResponse.change:type_name -> hoist.v1.Change
-	22, // 30: hoist.v1.GetChangeResponse.position:type_name -> hoist.v1.Position
-	21, // 31: hoist.v1.ListChangesRequest.read:type_name -> hoist.v1.ReadOptions
-	0,  // 32: hoist.v1.ListChangesResponse.changes:type_name -> hoist.v1.Change
-	22, // 33: hoist.v1.ListChangesResponse.position:type_name -> hoist.v1.Position
-	16, // 34: hoist.v1.MoveChangeRequest.scheduled_at:type_name -> google.protobuf.Timestamp
-	23, // 35: hoist.v1.MoveChangeRequest.write:type_name -> hoist.v1.WriteOptions
-	0,  // 36: hoist.v1.MoveChangeResponse.change:type_name -> hoist.v1.Change
-	24, // 37: hoist.v1.MoveChangeResponse.receipt:type_name -> hoist.v1.Receipt
-	9,  // 38: hoist.v1.ChangeService.Get:input_type -> hoist.v1.GetChangeRequest
-	11, // 39: hoist.v1.ChangeService.List:input_type -> hoist.v1.ListChangesRequest
-	13, // 40: hoist.v1.ChangeService.Move:input_type -> hoist.v1.MoveChangeRequest
-	10, // 41: hoist.v1.ChangeService.Get:output_type -> hoist.v1.GetChangeResponse
-	12, // 42: hoist.v1.ChangeService.List:output_type -> hoist.v1.ListChangesResponse
-	14, // 43: hoist.v1.ChangeService.Move:output_type -> hoist.v1.MoveChangeResponse
-	41, // [41:44] is the sub-list for method output_type
-	38, // [38:41] is the sub-list for method input_type
-	38, // [38:38] is the sub-list for extension type_name
-	38, // [38:38] is the sub-list for extension extendee
-	0,  // [0:38] is the sub-list for field type_name
+	17, // 8: hoist.v1.Change.hold:type_name -> hoist.v1.Hold
+	15, // 9: hoist.v1.Change.editors:type_name -> hoist.v1.Actor
+	16, // 10: hoist.v1.Change.start_at:type_name -> google.protobuf.Timestamp
+	2,  // 11: hoist.v1.Change.guard:type_name -> hoist.v1.ChangeGuard
+	18, // 12: hoist.v1.Change.effect:type_name -> hoist.v1.Effect
+	19, // 13: hoist.v1.Change.warning_details:type_name -> hoist.v1.Problem
+	19, // 14: hoist.v1.Change.cause_detail:type_name -> hoist.v1.Problem
+	1,  // 15: hoist.v1.Change.review_permission:type_name -> hoist.v1.ReviewPermission
+	19, // 16: hoist.v1.ReviewPermission.denial:type_name -> hoist.v1.Problem
+	19, // 17: hoist.v1.ChangeBlocker.detail:type_name -> hoist.v1.Problem
+	20, // 18: hoist.v1.ChangedItem.steps:type_name -> hoist.v1.RolloutStep
+	6,  // 19: hoist.v1.ChangedItem.details:type_name -> hoist.v1.ChangedDetail
+	21, // 20: hoist.v1.ChangedItem.times:type_name -> hoist.v1.NamedTime
+	5,  // 21: hoist.v1.ChangedItem.last_write:type_name -> hoist.v1.ItemWrite
+	5,  // 22: hoist.v1.ChangedItem.undone_write:type_name -> hoist.v1.ItemWrite
+	16, // 23: hoist.v1.ItemWrite.at:type_name -> google.protobuf.Timestamp
+	15, // 24: hoist.v1.ItemWrite.by:type_name -> hoist.v1.Actor
+	15, // 25: hoist.v1.ChangeApproval.by:type_name -> hoist.v1.Actor
+	16, // 26: hoist.v1.ChangeApproval.at:type_name -> google.protobuf.Timestamp
+	16, // 27: hoist.v1.ChangeEvent.at:type_name -> google.protobuf.Timestamp
+	15, // 28: hoist.v1.ChangeEvent.actor:type_name -> hoist.v1.Actor
+	22, // 29: hoist.v1.GetChangeRequest.read:type_name -> hoist.v1.ReadOptions
+	0,  // 30: hoist.v1.GetChangeResponse.change:type_name -> hoist.v1.Change
+	23, // 31: hoist.v1.GetChangeResponse.position:type_name -> hoist.v1.Position
+	22, // 32: hoist.v1.ListChangesRequest.read:type_name -> hoist.v1.ReadOptions
+	0,  // 33: hoist.v1.ListChangesResponse.changes:type_name -> hoist.v1.Change
+	23, // 34: hoist.v1.ListChangesResponse.position:type_name -> hoist.v1.Position
+	16, // 35: hoist.v1.MoveChangeRequest.scheduled_at:type_name -> google.protobuf.Timestamp
+	24, // 36: hoist.v1.MoveChangeRequest.write:type_name -> hoist.v1.WriteOptions
+	0,  // 37: hoist.v1.MoveChangeResponse.change:type_name -> hoist.v1.Change
+	25, // 38: hoist.v1.MoveChangeResponse.receipt:type_name -> hoist.v1.Receipt
+	9,  // 39: hoist.v1.ChangeService.Get:input_type -> hoist.v1.GetChangeRequest
+	11, // 40: hoist.v1.ChangeService.List:input_type -> hoist.v1.ListChangesRequest
+	13, // 41: hoist.v1.ChangeService.Move:input_type -> hoist.v1.MoveChangeRequest
+	10, // 42: hoist.v1.ChangeService.Get:output_type -> hoist.v1.GetChangeResponse
+	12, // 43: hoist.v1.ChangeService.List:output_type -> hoist.v1.ListChangesResponse
+	14, // 44: hoist.v1.ChangeService.Move:output_type -> hoist.v1.MoveChangeResponse
+	42, // [42:45] is the sub-list for method output_type
+	39, // [39:42] is the sub-list for method input_type
+	39, // [39:39] is the sub-list for extension type_name
+	39, // [39:39] is the sub-list for extension extendee
+	0,  // [0:39] is the sub-list for field type_name
 }
 
 func init() { file_hoist_v1_change_proto_init() }

@@ -1424,6 +1424,70 @@ func (x *FlagEffect) GetRoutes() []string {
 	return nil
 }
 
+// Hold keeps a plan from giving a feature to more users than a stop has left, until ScheduleService.Resume names the plan.
+type Hold struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The stop, such as "flag checkout was killed (revision 12, by ann)".
+	Reason string `protobuf:"bytes,1,opt,name=reason,proto3" json:"reason,omitempty"`
+	// Of the stop.
+	Revision uint64 `protobuf:"varint,2,opt,name=revision,proto3" json:"revision,omitempty"`
+	// When the first held step is or was due, if it has a time.
+	Due           *timestamppb.Timestamp `protobuf:"bytes,3,opt,name=due,proto3" json:"due,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *Hold) Reset() {
+	*x = Hold{}
+	mi := &file_hoist_v1_common_proto_msgTypes[13]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *Hold) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*Hold) ProtoMessage() {}
+
+func (x *Hold) ProtoReflect() protoreflect.Message {
+	mi := &file_hoist_v1_common_proto_msgTypes[13]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use Hold.ProtoReflect.Descriptor instead.
+func (*Hold) Descriptor() ([]byte, []int) {
+	return file_hoist_v1_common_proto_rawDescGZIP(), []int{13}
+}
+
+func (x *Hold) GetReason() string {
+	if x != nil {
+		return x.Reason
+	}
+	return ""
+}
+
+func (x *Hold) GetRevision() uint64 {
+	if x != nil {
+		return x.Revision
+	}
+	return 0
+}
+
+func (x *Hold) GetDue() *timestamppb.Timestamp {
+	if x != nil {
+		return x.Due
+	}
+	return nil
+}
+
 var File_hoist_v1_common_proto protoreflect.FileDescriptor
 
 const file_hoist_v1_common_proto_rawDesc = "" +
@@ -1545,7 +1609,11 @@ const file_hoist_v1_common_proto_rawDesc = "" +
 	"\x06owners\x18\x03 \x03(\tR\x06owners\x12\x16\n" +
 	"\x06events\x18\x04 \x03(\tR\x06events\x12\x18\n" +
 	"\athrough\x18\x05 \x03(\tR\athrough\x12\x16\n" +
-	"\x06routes\x18\x06 \x03(\tR\x06routes*_\n" +
+	"\x06routes\x18\x06 \x03(\tR\x06routes\"h\n" +
+	"\x04Hold\x12\x16\n" +
+	"\x06reason\x18\x01 \x01(\tR\x06reason\x12\x1a\n" +
+	"\brevision\x18\x02 \x01(\x04R\brevision\x12,\n" +
+	"\x03due\x18\x03 \x01(\v2\x1a.google.protobuf.TimestampR\x03due*_\n" +
 	"\vConsistency\x12\x1b\n" +
 	"\x17CONSISTENCY_UNSPECIFIED\x10\x00\x12\x15\n" +
 	"\x11CONSISTENCY_LOCAL\x10\x01\x12\x1c\n" +
@@ -1564,7 +1632,7 @@ func file_hoist_v1_common_proto_rawDescGZIP() []byte {
 }
 
 var file_hoist_v1_common_proto_enumTypes = make([]protoimpl.EnumInfo, 1)
-var file_hoist_v1_common_proto_msgTypes = make([]protoimpl.MessageInfo, 13)
+var file_hoist_v1_common_proto_msgTypes = make([]protoimpl.MessageInfo, 14)
 var file_hoist_v1_common_proto_goTypes = []any{
 	(Consistency)(0),              // 0: hoist.v1.Consistency
 	(*ReadOptions)(nil),           // 1: hoist.v1.ReadOptions
@@ -1580,7 +1648,8 @@ var file_hoist_v1_common_proto_goTypes = []any{
 	(*Effect)(nil),                // 11: hoist.v1.Effect
 	(*EffectRow)(nil),             // 12: hoist.v1.EffectRow
 	(*FlagEffect)(nil),            // 13: hoist.v1.FlagEffect
-	(*timestamppb.Timestamp)(nil), // 14: google.protobuf.Timestamp
+	(*Hold)(nil),                  // 14: hoist.v1.Hold
+	(*timestamppb.Timestamp)(nil), // 15: google.protobuf.Timestamp
 }
 var file_hoist_v1_common_proto_depIdxs = []int32{
 	0,  // 0: hoist.v1.ReadOptions.consistency:type_name -> hoist.v1.Consistency
@@ -1588,21 +1657,22 @@ var file_hoist_v1_common_proto_depIdxs = []int32{
 	11, // 2: hoist.v1.Receipt.effect:type_name -> hoist.v1.Effect
 	5,  // 3: hoist.v1.ChangeOrigin.authors:type_name -> hoist.v1.Actor
 	5,  // 4: hoist.v1.ChangeOrigin.approvers:type_name -> hoist.v1.Actor
-	14, // 5: hoist.v1.Problem.at:type_name -> google.protobuf.Timestamp
+	15, // 5: hoist.v1.Problem.at:type_name -> google.protobuf.Timestamp
 	9,  // 6: hoist.v1.Problem.times:type_name -> hoist.v1.NamedTime
 	8,  // 7: hoist.v1.Problem.group:type_name -> hoist.v1.WarningGroup
-	14, // 8: hoist.v1.NamedTime.at:type_name -> google.protobuf.Timestamp
+	15, // 8: hoist.v1.NamedTime.at:type_name -> google.protobuf.Timestamp
 	7,  // 9: hoist.v1.ErrorInfo.problems:type_name -> hoist.v1.Problem
 	7,  // 10: hoist.v1.ErrorInfo.detail:type_name -> hoist.v1.Problem
 	13, // 11: hoist.v1.Effect.flags:type_name -> hoist.v1.FlagEffect
 	12, // 12: hoist.v1.Effect.rows:type_name -> hoist.v1.EffectRow
-	14, // 13: hoist.v1.EffectRow.start:type_name -> google.protobuf.Timestamp
-	14, // 14: hoist.v1.EffectRow.end:type_name -> google.protobuf.Timestamp
-	15, // [15:15] is the sub-list for method output_type
-	15, // [15:15] is the sub-list for method input_type
-	15, // [15:15] is the sub-list for extension type_name
-	15, // [15:15] is the sub-list for extension extendee
-	0,  // [0:15] is the sub-list for field type_name
+	15, // 13: hoist.v1.EffectRow.start:type_name -> google.protobuf.Timestamp
+	15, // 14: hoist.v1.EffectRow.end:type_name -> google.protobuf.Timestamp
+	15, // 15: hoist.v1.Hold.due:type_name -> google.protobuf.Timestamp
+	16, // [16:16] is the sub-list for method output_type
+	16, // [16:16] is the sub-list for method input_type
+	16, // [16:16] is the sub-list for extension type_name
+	16, // [16:16] is the sub-list for extension extendee
+	0,  // [0:16] is the sub-list for field type_name
 }
 
 func init() { file_hoist_v1_common_proto_init() }
@@ -1617,7 +1687,7 @@ func file_hoist_v1_common_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_hoist_v1_common_proto_rawDesc), len(file_hoist_v1_common_proto_rawDesc)),
 			NumEnums:      1,
-			NumMessages:   13,
+			NumMessages:   14,
 			NumExtensions: 0,
 			NumServices:   0,
 		},

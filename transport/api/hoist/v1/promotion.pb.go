@@ -63,6 +63,8 @@ type Promotion struct {
 	Blockers []*ChangeBlocker `protobuf:"bytes,27,rep,name=blockers,proto3" json:"blockers,omitempty"`
 	// See Change.notice.
 	Notice string `protobuf:"bytes,120,opt,name=notice,proto3" json:"notice,omitempty"`
+	// Set while a stop holds it.
+	Hold *Hold `protobuf:"bytes,130,opt,name=hold,proto3" json:"hold,omitempty"`
 	// How executing it now would harm clients, as in Receipt.warnings. Only Get sets it.
 	Warnings []string `protobuf:"bytes,28,rep,name=warnings,proto3" json:"warnings,omitempty"`
 	// As in Change.reviewers. ChangeService.Move sets them for promotions too.
@@ -316,6 +318,13 @@ func (x *Promotion) GetNotice() string {
 		return x.Notice
 	}
 	return ""
+}
+
+func (x *Promotion) GetHold() *Hold {
+	if x != nil {
+		return x.Hold
+	}
+	return nil
 }
 
 func (x *Promotion) GetWarnings() []string {
@@ -1490,7 +1499,7 @@ var File_hoist_v1_promotion_proto protoreflect.FileDescriptor
 
 const file_hoist_v1_promotion_proto_rawDesc = "" +
 	"\n" +
-	"\x18hoist/v1/promotion.proto\x12\bhoist.v1\x1a\x1fgoogle/protobuf/timestamp.proto\x1a\x15hoist/v1/change.proto\x1a\x15hoist/v1/common.proto\"\xd4\r\n" +
+	"\x18hoist/v1/promotion.proto\x12\bhoist.v1\x1a\x1fgoogle/protobuf/timestamp.proto\x1a\x15hoist/v1/change.proto\x1a\x15hoist/v1/common.proto\"\xf9\r\n" +
 	"\tPromotion\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12\x16\n" +
 	"\x06status\x18\x02 \x01(\tR\x06status\x12-\n" +
@@ -1526,7 +1535,8 @@ const file_hoist_v1_promotion_proto_rawDesc = "" +
 	"\x06events\x18\x19 \x03(\v2\x15.hoist.v1.ChangeEventR\x06events\x12E\n" +
 	"\x11rollback_requests\x18\x1a \x03(\v2\x18.hoist.v1.ChangeApprovalR\x10rollbackRequests\x123\n" +
 	"\bblockers\x18\x1b \x03(\v2\x17.hoist.v1.ChangeBlockerR\bblockers\x12\x16\n" +
-	"\x06notice\x18x \x01(\tR\x06notice\x12\x1a\n" +
+	"\x06notice\x18x \x01(\tR\x06notice\x12#\n" +
+	"\x04hold\x18\x82\x01 \x01(\v2\x0e.hoist.v1.HoldR\x04hold\x12\x1a\n" +
 	"\bwarnings\x18\x1c \x03(\tR\bwarnings\x12\x1c\n" +
 	"\treviewers\x18\x1d \x03(\tR\treviewers\x12+\n" +
 	"\x05guard\x18\x1e \x01(\v2\x15.hoist.v1.ChangeGuardR\x05guard\x125\n" +
@@ -1673,14 +1683,15 @@ var file_hoist_v1_promotion_proto_goTypes = []any{
 	(*Actor)(nil),                    // 18: hoist.v1.Actor
 	(*ChangeEvent)(nil),              // 19: hoist.v1.ChangeEvent
 	(*ChangeBlocker)(nil),            // 20: hoist.v1.ChangeBlocker
-	(*ChangeGuard)(nil),              // 21: hoist.v1.ChangeGuard
-	(*Effect)(nil),                   // 22: hoist.v1.Effect
-	(*Problem)(nil),                  // 23: hoist.v1.Problem
-	(*ReviewPermission)(nil),         // 24: hoist.v1.ReviewPermission
-	(*WriteOptions)(nil),             // 25: hoist.v1.WriteOptions
-	(*Receipt)(nil),                  // 26: hoist.v1.Receipt
-	(*ReadOptions)(nil),              // 27: hoist.v1.ReadOptions
-	(*Position)(nil),                 // 28: hoist.v1.Position
+	(*Hold)(nil),                     // 21: hoist.v1.Hold
+	(*ChangeGuard)(nil),              // 22: hoist.v1.ChangeGuard
+	(*Effect)(nil),                   // 23: hoist.v1.Effect
+	(*Problem)(nil),                  // 24: hoist.v1.Problem
+	(*ReviewPermission)(nil),         // 25: hoist.v1.ReviewPermission
+	(*WriteOptions)(nil),             // 26: hoist.v1.WriteOptions
+	(*Receipt)(nil),                  // 27: hoist.v1.Receipt
+	(*ReadOptions)(nil),              // 28: hoist.v1.ReadOptions
+	(*Position)(nil),                 // 29: hoist.v1.Position
 }
 var file_hoist_v1_promotion_proto_depIdxs = []int32{
 	15, // 0: hoist.v1.Promotion.items:type_name -> hoist.v1.ChangedItem
@@ -1693,49 +1704,50 @@ var file_hoist_v1_promotion_proto_depIdxs = []int32{
 	19, // 7: hoist.v1.Promotion.events:type_name -> hoist.v1.ChangeEvent
 	16, // 8: hoist.v1.Promotion.rollback_requests:type_name -> hoist.v1.ChangeApproval
 	20, // 9: hoist.v1.Promotion.blockers:type_name -> hoist.v1.ChangeBlocker
-	21, // 10: hoist.v1.Promotion.guard:type_name -> hoist.v1.ChangeGuard
-	17, // 11: hoist.v1.Promotion.start_at:type_name -> google.protobuf.Timestamp
-	22, // 12: hoist.v1.Promotion.effect:type_name -> hoist.v1.Effect
-	23, // 13: hoist.v1.Promotion.warning_details:type_name -> hoist.v1.Problem
-	24, // 14: hoist.v1.Promotion.review_permission:type_name -> hoist.v1.ReviewPermission
-	17, // 15: hoist.v1.PromotionValidation.at:type_name -> google.protobuf.Timestamp
-	2,  // 16: hoist.v1.PromotionValidation.findings:type_name -> hoist.v1.PromotionFinding
-	25, // 17: hoist.v1.CreatePromotionRequest.write:type_name -> hoist.v1.WriteOptions
-	0,  // 18: hoist.v1.CreatePromotionResponse.promotion:type_name -> hoist.v1.Promotion
-	26, // 19: hoist.v1.CreatePromotionResponse.receipt:type_name -> hoist.v1.Receipt
-	27, // 20: hoist.v1.GetPromotionRequest.read:type_name -> hoist.v1.ReadOptions
-	0,  // 21: hoist.v1.GetPromotionResponse.promotion:type_name -> hoist.v1.Promotion
-	28, // 22: hoist.v1.GetPromotionResponse.position:type_name -> hoist.v1.Position
-	27, // 23: hoist.v1.ListPromotionsRequest.read:type_name -> hoist.v1.ReadOptions
-	0,  // 24: hoist.v1.ListPromotionsResponse.promotions:type_name -> hoist.v1.Promotion
-	28, // 25: hoist.v1.ListPromotionsResponse.position:type_name -> hoist.v1.Position
-	17, // 26: hoist.v1.MovePromotionRequest.scheduled_at:type_name -> google.protobuf.Timestamp
-	25, // 27: hoist.v1.MovePromotionRequest.write:type_name -> hoist.v1.WriteOptions
-	0,  // 28: hoist.v1.MovePromotionResponse.promotion:type_name -> hoist.v1.Promotion
-	26, // 29: hoist.v1.MovePromotionResponse.receipt:type_name -> hoist.v1.Receipt
-	27, // 30: hoist.v1.ComparePromotionRequest.read:type_name -> hoist.v1.ReadOptions
-	15, // 31: hoist.v1.ComparePromotionResponse.items:type_name -> hoist.v1.ChangedItem
-	28, // 32: hoist.v1.ComparePromotionResponse.position:type_name -> hoist.v1.Position
-	27, // 33: hoist.v1.DriftPromotionRequest.read:type_name -> hoist.v1.ReadOptions
-	15, // 34: hoist.v1.DriftPromotionResponse.items:type_name -> hoist.v1.ChangedItem
-	28, // 35: hoist.v1.DriftPromotionResponse.position:type_name -> hoist.v1.Position
-	3,  // 36: hoist.v1.PromotionService.Create:input_type -> hoist.v1.CreatePromotionRequest
-	5,  // 37: hoist.v1.PromotionService.Get:input_type -> hoist.v1.GetPromotionRequest
-	7,  // 38: hoist.v1.PromotionService.List:input_type -> hoist.v1.ListPromotionsRequest
-	9,  // 39: hoist.v1.PromotionService.Move:input_type -> hoist.v1.MovePromotionRequest
-	11, // 40: hoist.v1.PromotionService.Compare:input_type -> hoist.v1.ComparePromotionRequest
-	13, // 41: hoist.v1.PromotionService.Drift:input_type -> hoist.v1.DriftPromotionRequest
-	4,  // 42: hoist.v1.PromotionService.Create:output_type -> hoist.v1.CreatePromotionResponse
-	6,  // 43: hoist.v1.PromotionService.Get:output_type -> hoist.v1.GetPromotionResponse
-	8,  // 44: hoist.v1.PromotionService.List:output_type -> hoist.v1.ListPromotionsResponse
-	10, // 45: hoist.v1.PromotionService.Move:output_type -> hoist.v1.MovePromotionResponse
-	12, // 46: hoist.v1.PromotionService.Compare:output_type -> hoist.v1.ComparePromotionResponse
-	14, // 47: hoist.v1.PromotionService.Drift:output_type -> hoist.v1.DriftPromotionResponse
-	42, // [42:48] is the sub-list for method output_type
-	36, // [36:42] is the sub-list for method input_type
-	36, // [36:36] is the sub-list for extension type_name
-	36, // [36:36] is the sub-list for extension extendee
-	0,  // [0:36] is the sub-list for field type_name
+	21, // 10: hoist.v1.Promotion.hold:type_name -> hoist.v1.Hold
+	22, // 11: hoist.v1.Promotion.guard:type_name -> hoist.v1.ChangeGuard
+	17, // 12: hoist.v1.Promotion.start_at:type_name -> google.protobuf.Timestamp
+	23, // 13: hoist.v1.Promotion.effect:type_name -> hoist.v1.Effect
+	24, // 14: hoist.v1.Promotion.warning_details:type_name -> hoist.v1.Problem
+	25, // 15: hoist.v1.Promotion.review_permission:type_name -> hoist.v1.ReviewPermission
+	17, // 16: hoist.v1.PromotionValidation.at:type_name -> google.protobuf.Timestamp
+	2,  // 17: hoist.v1.PromotionValidation.findings:type_name -> hoist.v1.PromotionFinding
+	26, // 18: hoist.v1.CreatePromotionRequest.write:type_name -> hoist.v1.WriteOptions
+	0,  // 19: hoist.v1.CreatePromotionResponse.promotion:type_name -> hoist.v1.Promotion
+	27, // 20: hoist.v1.CreatePromotionResponse.receipt:type_name -> hoist.v1.Receipt
+	28, // 21: hoist.v1.GetPromotionRequest.read:type_name -> hoist.v1.ReadOptions
+	0,  // 22: hoist.v1.GetPromotionResponse.promotion:type_name -> hoist.v1.Promotion
+	29, // 23: hoist.v1.GetPromotionResponse.position:type_name -> hoist.v1.Position
+	28, // 24: hoist.v1.ListPromotionsRequest.read:type_name -> hoist.v1.ReadOptions
+	0,  // 25: hoist.v1.ListPromotionsResponse.promotions:type_name -> hoist.v1.Promotion
+	29, // 26: hoist.v1.ListPromotionsResponse.position:type_name -> hoist.v1.Position
+	17, // 27: hoist.v1.MovePromotionRequest.scheduled_at:type_name -> google.protobuf.Timestamp
+	26, // 28: hoist.v1.MovePromotionRequest.write:type_name -> hoist.v1.WriteOptions
+	0,  // 29: hoist.v1.MovePromotionResponse.promotion:type_name -> hoist.v1.Promotion
+	27, // 30: hoist.v1.MovePromotionResponse.receipt:type_name -> hoist.v1.Receipt
+	28, // 31: hoist.v1.ComparePromotionRequest.read:type_name -> hoist.v1.ReadOptions
+	15, // 32: hoist.v1.ComparePromotionResponse.items:type_name -> hoist.v1.ChangedItem
+	29, // 33: hoist.v1.ComparePromotionResponse.position:type_name -> hoist.v1.Position
+	28, // 34: hoist.v1.DriftPromotionRequest.read:type_name -> hoist.v1.ReadOptions
+	15, // 35: hoist.v1.DriftPromotionResponse.items:type_name -> hoist.v1.ChangedItem
+	29, // 36: hoist.v1.DriftPromotionResponse.position:type_name -> hoist.v1.Position
+	3,  // 37: hoist.v1.PromotionService.Create:input_type -> hoist.v1.CreatePromotionRequest
+	5,  // 38: hoist.v1.PromotionService.Get:input_type -> hoist.v1.GetPromotionRequest
+	7,  // 39: hoist.v1.PromotionService.List:input_type -> hoist.v1.ListPromotionsRequest
+	9,  // 40: hoist.v1.PromotionService.Move:input_type -> hoist.v1.MovePromotionRequest
+	11, // 41: hoist.v1.PromotionService.Compare:input_type -> hoist.v1.ComparePromotionRequest
+	13, // 42: hoist.v1.PromotionService.Drift:input_type -> hoist.v1.DriftPromotionRequest
+	4,  // 43: hoist.v1.PromotionService.Create:output_type -> hoist.v1.CreatePromotionResponse
+	6,  // 44: hoist.v1.PromotionService.Get:output_type -> hoist.v1.GetPromotionResponse
+	8,  // 45: hoist.v1.PromotionService.List:output_type -> hoist.v1.ListPromotionsResponse
+	10, // 46: hoist.v1.PromotionService.Move:output_type -> hoist.v1.MovePromotionResponse
+	12, // 47: hoist.v1.PromotionService.Compare:output_type -> hoist.v1.ComparePromotionResponse
+	14, // 48: hoist.v1.PromotionService.Drift:output_type -> hoist.v1.DriftPromotionResponse
+	43, // [43:49] is the sub-list for method output_type
+	37, // [37:43] is the sub-list for method input_type
+	37, // [37:37] is the sub-list for extension type_name
+	37, // [37:37] is the sub-list for extension extendee
+	0,  // [0:37] is the sub-list for field type_name
 }
 
 func init() { file_hoist_v1_promotion_proto_init() }

@@ -51,7 +51,7 @@ type Schedule struct {
 	// it.
 	Land     bool              `protobuf:"varint,13,opt,name=land,proto3" json:"land,omitempty"`
 	Metadata map[string]string `protobuf:"bytes,14,rep,name=metadata,proto3" json:"metadata,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"bytes,2,opt,name=value"`
-	// waiting, active, paused, suspended (its flag was killed) or ended. Set by the server, like all
+	// waiting, active, paused, held or ended. Set by the server, like all
 	// following fields.
 	Status    string                 `protobuf:"bytes,15,opt,name=status,proto3" json:"status,omitempty"`
 	Next      *timestamppb.Timestamp `protobuf:"bytes,16,opt,name=next,proto3" json:"next,omitempty"`
@@ -63,7 +63,11 @@ type Schedule struct {
 	// Why its next run would be skipped in the current state. Set by Get and List.
 	Blocker string `protobuf:"bytes,20,opt,name=blocker,proto3" json:"blocker,omitempty"`
 	// Set if a waiting schedule without a blocker has lost its effect. Set by Get and List.
-	Notice        string `protobuf:"bytes,120,opt,name=notice,proto3" json:"notice,omitempty"`
+	Notice string `protobuf:"bytes,120,opt,name=notice,proto3" json:"notice,omitempty"`
+	// Set while a stop holds it.
+	Hold *Hold `protobuf:"bytes,130,opt,name=hold,proto3" json:"hold,omitempty"`
+	// For a schedule from flag files: the levels that it has not reached. start and target_percentage are those of its present level.
+	LaterLevels   []*ScheduleLevel `protobuf:"bytes,131,rep,name=later_levels,json=laterLevels,proto3" json:"later_levels,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -245,6 +249,189 @@ func (x *Schedule) GetNotice() string {
 	return ""
 }
 
+func (x *Schedule) GetHold() *Hold {
+	if x != nil {
+		return x.Hold
+	}
+	return nil
+}
+
+func (x *Schedule) GetLaterLevels() []*ScheduleLevel {
+	if x != nil {
+		return x.LaterLevels
+	}
+	return nil
+}
+
+// ScheduleLevel is a percentage that a schedule from flag files serves from a time on.
+type ScheduleLevel struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	At            *timestamppb.Timestamp `protobuf:"bytes,1,opt,name=at,proto3" json:"at,omitempty"`
+	Percentage    float64                `protobuf:"fixed64,2,opt,name=percentage,proto3" json:"percentage,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ScheduleLevel) Reset() {
+	*x = ScheduleLevel{}
+	mi := &file_hoist_v1_schedule_proto_msgTypes[1]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ScheduleLevel) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ScheduleLevel) ProtoMessage() {}
+
+func (x *ScheduleLevel) ProtoReflect() protoreflect.Message {
+	mi := &file_hoist_v1_schedule_proto_msgTypes[1]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ScheduleLevel.ProtoReflect.Descriptor instead.
+func (*ScheduleLevel) Descriptor() ([]byte, []int) {
+	return file_hoist_v1_schedule_proto_rawDescGZIP(), []int{1}
+}
+
+func (x *ScheduleLevel) GetAt() *timestamppb.Timestamp {
+	if x != nil {
+		return x.At
+	}
+	return nil
+}
+
+func (x *ScheduleLevel) GetPercentage() float64 {
+	if x != nil {
+		return x.Percentage
+	}
+	return 0
+}
+
+// PlannedWrite is a change request, a promotion or a rollout that is going to change flags.
+type PlannedWrite struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	Id    string                 `protobuf:"bytes,1,opt,name=id,proto3" json:"id,omitempty"`
+	// request, promotion or rollout.
+	Kind string `protobuf:"bytes,2,opt,name=kind,proto3" json:"kind,omitempty"`
+	// The title of a request, the source environment of a promotion, or the candidate of a rollout.
+	Subject string   `protobuf:"bytes,3,opt,name=subject,proto3" json:"subject,omitempty"`
+	Flags   []string `protobuf:"bytes,4,rep,name=flags,proto3" json:"flags,omitempty"`
+	// waiting, active, paused or held, like that of a schedule; blocked if it cannot be applied; or not scheduled if it has a start time, but
+	// lacks an approval or has missed that time.
+	Status string `protobuf:"bytes,5,opt,name=status,proto3" json:"status,omitempty"`
+	// When it runs, or takes its next step.
+	Next      *timestamppb.Timestamp `protobuf:"bytes,6,opt,name=next,proto3" json:"next,omitempty"`
+	CreatedBy *Actor                 `protobuf:"bytes,7,opt,name=created_by,json=createdBy,proto3" json:"created_by,omitempty"`
+	// Set while a stop holds it.
+	Hold *Hold `protobuf:"bytes,8,opt,name=hold,proto3" json:"hold,omitempty"`
+	// Why it does less than its author was shown.
+	Notice        string `protobuf:"bytes,9,opt,name=notice,proto3" json:"notice,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *PlannedWrite) Reset() {
+	*x = PlannedWrite{}
+	mi := &file_hoist_v1_schedule_proto_msgTypes[2]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *PlannedWrite) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*PlannedWrite) ProtoMessage() {}
+
+func (x *PlannedWrite) ProtoReflect() protoreflect.Message {
+	mi := &file_hoist_v1_schedule_proto_msgTypes[2]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use PlannedWrite.ProtoReflect.Descriptor instead.
+func (*PlannedWrite) Descriptor() ([]byte, []int) {
+	return file_hoist_v1_schedule_proto_rawDescGZIP(), []int{2}
+}
+
+func (x *PlannedWrite) GetId() string {
+	if x != nil {
+		return x.Id
+	}
+	return ""
+}
+
+func (x *PlannedWrite) GetKind() string {
+	if x != nil {
+		return x.Kind
+	}
+	return ""
+}
+
+func (x *PlannedWrite) GetSubject() string {
+	if x != nil {
+		return x.Subject
+	}
+	return ""
+}
+
+func (x *PlannedWrite) GetFlags() []string {
+	if x != nil {
+		return x.Flags
+	}
+	return nil
+}
+
+func (x *PlannedWrite) GetStatus() string {
+	if x != nil {
+		return x.Status
+	}
+	return ""
+}
+
+func (x *PlannedWrite) GetNext() *timestamppb.Timestamp {
+	if x != nil {
+		return x.Next
+	}
+	return nil
+}
+
+func (x *PlannedWrite) GetCreatedBy() *Actor {
+	if x != nil {
+		return x.CreatedBy
+	}
+	return nil
+}
+
+func (x *PlannedWrite) GetHold() *Hold {
+	if x != nil {
+		return x.Hold
+	}
+	return nil
+}
+
+func (x *PlannedWrite) GetNotice() string {
+	if x != nil {
+		return x.Notice
+	}
+	return ""
+}
+
 // ScheduleRun is one occurrence of a schedule.
 type ScheduleRun struct {
 	state    protoimpl.MessageState `protogen:"open.v1"`
@@ -260,7 +447,7 @@ type ScheduleRun struct {
 
 func (x *ScheduleRun) Reset() {
 	*x = ScheduleRun{}
-	mi := &file_hoist_v1_schedule_proto_msgTypes[1]
+	mi := &file_hoist_v1_schedule_proto_msgTypes[3]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -272,7 +459,7 @@ func (x *ScheduleRun) String() string {
 func (*ScheduleRun) ProtoMessage() {}
 
 func (x *ScheduleRun) ProtoReflect() protoreflect.Message {
-	mi := &file_hoist_v1_schedule_proto_msgTypes[1]
+	mi := &file_hoist_v1_schedule_proto_msgTypes[3]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -285,7 +472,7 @@ func (x *ScheduleRun) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ScheduleRun.ProtoReflect.Descriptor instead.
 func (*ScheduleRun) Descriptor() ([]byte, []int) {
-	return file_hoist_v1_schedule_proto_rawDescGZIP(), []int{1}
+	return file_hoist_v1_schedule_proto_rawDescGZIP(), []int{3}
 }
 
 func (x *ScheduleRun) GetDue() *timestamppb.Timestamp {
@@ -337,7 +524,7 @@ type CreateScheduleRequest struct {
 
 func (x *CreateScheduleRequest) Reset() {
 	*x = CreateScheduleRequest{}
-	mi := &file_hoist_v1_schedule_proto_msgTypes[2]
+	mi := &file_hoist_v1_schedule_proto_msgTypes[4]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -349,7 +536,7 @@ func (x *CreateScheduleRequest) String() string {
 func (*CreateScheduleRequest) ProtoMessage() {}
 
 func (x *CreateScheduleRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_hoist_v1_schedule_proto_msgTypes[2]
+	mi := &file_hoist_v1_schedule_proto_msgTypes[4]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -362,7 +549,7 @@ func (x *CreateScheduleRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CreateScheduleRequest.ProtoReflect.Descriptor instead.
 func (*CreateScheduleRequest) Descriptor() ([]byte, []int) {
-	return file_hoist_v1_schedule_proto_rawDescGZIP(), []int{2}
+	return file_hoist_v1_schedule_proto_rawDescGZIP(), []int{4}
 }
 
 func (x *CreateScheduleRequest) GetSchedule() *Schedule {
@@ -407,7 +594,7 @@ type ListSchedulesRequest struct {
 
 func (x *ListSchedulesRequest) Reset() {
 	*x = ListSchedulesRequest{}
-	mi := &file_hoist_v1_schedule_proto_msgTypes[3]
+	mi := &file_hoist_v1_schedule_proto_msgTypes[5]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -419,7 +606,7 @@ func (x *ListSchedulesRequest) String() string {
 func (*ListSchedulesRequest) ProtoMessage() {}
 
 func (x *ListSchedulesRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_hoist_v1_schedule_proto_msgTypes[3]
+	mi := &file_hoist_v1_schedule_proto_msgTypes[5]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -432,7 +619,7 @@ func (x *ListSchedulesRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListSchedulesRequest.ProtoReflect.Descriptor instead.
 func (*ListSchedulesRequest) Descriptor() ([]byte, []int) {
-	return file_hoist_v1_schedule_proto_rawDescGZIP(), []int{3}
+	return file_hoist_v1_schedule_proto_rawDescGZIP(), []int{5}
 }
 
 func (x *ListSchedulesRequest) GetEnvironment() string {
@@ -466,15 +653,17 @@ func (x *ListSchedulesRequest) GetRead() *ReadOptions {
 type ListSchedulesResponse struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// Newest change first.
-	Schedules     []*Schedule `protobuf:"bytes,1,rep,name=schedules,proto3" json:"schedules,omitempty"`
-	Position      *Position   `protobuf:"bytes,15,opt,name=position,proto3" json:"position,omitempty"`
+	Schedules []*Schedule `protobuf:"bytes,1,rep,name=schedules,proto3" json:"schedules,omitempty"`
+	// The other kinds of plans, with the same filters, the earliest first.
+	PlannedWrites []*PlannedWrite `protobuf:"bytes,2,rep,name=planned_writes,json=plannedWrites,proto3" json:"planned_writes,omitempty"`
+	Position      *Position       `protobuf:"bytes,15,opt,name=position,proto3" json:"position,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *ListSchedulesResponse) Reset() {
 	*x = ListSchedulesResponse{}
-	mi := &file_hoist_v1_schedule_proto_msgTypes[4]
+	mi := &file_hoist_v1_schedule_proto_msgTypes[6]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -486,7 +675,7 @@ func (x *ListSchedulesResponse) String() string {
 func (*ListSchedulesResponse) ProtoMessage() {}
 
 func (x *ListSchedulesResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_hoist_v1_schedule_proto_msgTypes[4]
+	mi := &file_hoist_v1_schedule_proto_msgTypes[6]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -499,12 +688,19 @@ func (x *ListSchedulesResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListSchedulesResponse.ProtoReflect.Descriptor instead.
 func (*ListSchedulesResponse) Descriptor() ([]byte, []int) {
-	return file_hoist_v1_schedule_proto_rawDescGZIP(), []int{4}
+	return file_hoist_v1_schedule_proto_rawDescGZIP(), []int{6}
 }
 
 func (x *ListSchedulesResponse) GetSchedules() []*Schedule {
 	if x != nil {
 		return x.Schedules
+	}
+	return nil
+}
+
+func (x *ListSchedulesResponse) GetPlannedWrites() []*PlannedWrite {
+	if x != nil {
+		return x.PlannedWrites
 	}
 	return nil
 }
@@ -527,7 +723,7 @@ type GetScheduleRequest struct {
 
 func (x *GetScheduleRequest) Reset() {
 	*x = GetScheduleRequest{}
-	mi := &file_hoist_v1_schedule_proto_msgTypes[5]
+	mi := &file_hoist_v1_schedule_proto_msgTypes[7]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -539,7 +735,7 @@ func (x *GetScheduleRequest) String() string {
 func (*GetScheduleRequest) ProtoMessage() {}
 
 func (x *GetScheduleRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_hoist_v1_schedule_proto_msgTypes[5]
+	mi := &file_hoist_v1_schedule_proto_msgTypes[7]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -552,7 +748,7 @@ func (x *GetScheduleRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetScheduleRequest.ProtoReflect.Descriptor instead.
 func (*GetScheduleRequest) Descriptor() ([]byte, []int) {
-	return file_hoist_v1_schedule_proto_rawDescGZIP(), []int{5}
+	return file_hoist_v1_schedule_proto_rawDescGZIP(), []int{7}
 }
 
 func (x *GetScheduleRequest) GetEnvironment() string {
@@ -589,7 +785,7 @@ type ScheduleRequest struct {
 
 func (x *ScheduleRequest) Reset() {
 	*x = ScheduleRequest{}
-	mi := &file_hoist_v1_schedule_proto_msgTypes[6]
+	mi := &file_hoist_v1_schedule_proto_msgTypes[8]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -601,7 +797,7 @@ func (x *ScheduleRequest) String() string {
 func (*ScheduleRequest) ProtoMessage() {}
 
 func (x *ScheduleRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_hoist_v1_schedule_proto_msgTypes[6]
+	mi := &file_hoist_v1_schedule_proto_msgTypes[8]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -614,7 +810,7 @@ func (x *ScheduleRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ScheduleRequest.ProtoReflect.Descriptor instead.
 func (*ScheduleRequest) Descriptor() ([]byte, []int) {
-	return file_hoist_v1_schedule_proto_rawDescGZIP(), []int{6}
+	return file_hoist_v1_schedule_proto_rawDescGZIP(), []int{8}
 }
 
 func (x *ScheduleRequest) GetEnvironment() string {
@@ -649,14 +845,16 @@ type ScheduleReceipt struct {
 	state   protoimpl.MessageState `protogen:"open.v1"`
 	Receipt *Receipt               `protobuf:"bytes,1,opt,name=receipt,proto3" json:"receipt,omitempty"`
 	// The schedule after the write; absent after a deletion.
-	Schedule      *Schedule `protobuf:"bytes,2,opt,name=schedule,proto3" json:"schedule,omitempty"`
+	Schedule *Schedule `protobuf:"bytes,2,opt,name=schedule,proto3" json:"schedule,omitempty"`
+	// Instead of schedule: the request, promotion or rollout that Resume has named. It is absent once that has been applied.
+	PlannedWrite  *PlannedWrite `protobuf:"bytes,3,opt,name=planned_write,json=plannedWrite,proto3" json:"planned_write,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *ScheduleReceipt) Reset() {
 	*x = ScheduleReceipt{}
-	mi := &file_hoist_v1_schedule_proto_msgTypes[7]
+	mi := &file_hoist_v1_schedule_proto_msgTypes[9]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -668,7 +866,7 @@ func (x *ScheduleReceipt) String() string {
 func (*ScheduleReceipt) ProtoMessage() {}
 
 func (x *ScheduleReceipt) ProtoReflect() protoreflect.Message {
-	mi := &file_hoist_v1_schedule_proto_msgTypes[7]
+	mi := &file_hoist_v1_schedule_proto_msgTypes[9]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -681,7 +879,7 @@ func (x *ScheduleReceipt) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ScheduleReceipt.ProtoReflect.Descriptor instead.
 func (*ScheduleReceipt) Descriptor() ([]byte, []int) {
-	return file_hoist_v1_schedule_proto_rawDescGZIP(), []int{7}
+	return file_hoist_v1_schedule_proto_rawDescGZIP(), []int{9}
 }
 
 func (x *ScheduleReceipt) GetReceipt() *Receipt {
@@ -698,11 +896,18 @@ func (x *ScheduleReceipt) GetSchedule() *Schedule {
 	return nil
 }
 
+func (x *ScheduleReceipt) GetPlannedWrite() *PlannedWrite {
+	if x != nil {
+		return x.PlannedWrite
+	}
+	return nil
+}
+
 var File_hoist_v1_schedule_proto protoreflect.FileDescriptor
 
 const file_hoist_v1_schedule_proto_rawDesc = "" +
 	"\n" +
-	"\x17hoist/v1/schedule.proto\x12\bhoist.v1\x1a\x1cgoogle/protobuf/struct.proto\x1a\x1fgoogle/protobuf/timestamp.proto\x1a\x15hoist/v1/common.proto\"\x88\x06\n" +
+	"\x17hoist/v1/schedule.proto\x12\bhoist.v1\x1a\x1cgoogle/protobuf/struct.proto\x1a\x1fgoogle/protobuf/timestamp.proto\x1a\x15hoist/v1/common.proto\"\xea\x06\n" +
 	"\bSchedule\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12\x12\n" +
 	"\x04name\x18\x02 \x01(\tR\x04name\x12 \n" +
@@ -726,10 +931,28 @@ const file_hoist_v1_schedule_proto_rawDesc = "" +
 	"\brevision\x18\x12 \x01(\x04R\brevision\x12)\n" +
 	"\x04runs\x18\x13 \x03(\v2\x15.hoist.v1.ScheduleRunR\x04runs\x12\x18\n" +
 	"\ablocker\x18\x14 \x01(\tR\ablocker\x12\x16\n" +
-	"\x06notice\x18x \x01(\tR\x06notice\x1a;\n" +
+	"\x06notice\x18x \x01(\tR\x06notice\x12#\n" +
+	"\x04hold\x18\x82\x01 \x01(\v2\x0e.hoist.v1.HoldR\x04hold\x12;\n" +
+	"\flater_levels\x18\x83\x01 \x03(\v2\x17.hoist.v1.ScheduleLevelR\vlaterLevels\x1a;\n" +
 	"\rMetadataEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
-	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"\xaf\x01\n" +
+	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"[\n" +
+	"\rScheduleLevel\x12*\n" +
+	"\x02at\x18\x01 \x01(\v2\x1a.google.protobuf.TimestampR\x02at\x12\x1e\n" +
+	"\n" +
+	"percentage\x18\x02 \x01(\x01R\n" +
+	"percentage\"\x96\x02\n" +
+	"\fPlannedWrite\x12\x0e\n" +
+	"\x02id\x18\x01 \x01(\tR\x02id\x12\x12\n" +
+	"\x04kind\x18\x02 \x01(\tR\x04kind\x12\x18\n" +
+	"\asubject\x18\x03 \x01(\tR\asubject\x12\x14\n" +
+	"\x05flags\x18\x04 \x03(\tR\x05flags\x12\x16\n" +
+	"\x06status\x18\x05 \x01(\tR\x06status\x12.\n" +
+	"\x04next\x18\x06 \x01(\v2\x1a.google.protobuf.TimestampR\x04next\x12.\n" +
+	"\n" +
+	"created_by\x18\a \x01(\v2\x0f.hoist.v1.ActorR\tcreatedBy\x12\"\n" +
+	"\x04hold\x18\b \x01(\v2\x0e.hoist.v1.HoldR\x04hold\x12\x16\n" +
+	"\x06notice\x18\t \x01(\tR\x06notice\"\xaf\x01\n" +
 	"\vScheduleRun\x12,\n" +
 	"\x03due\x18\x01 \x01(\v2\x1a.google.protobuf.TimestampR\x03due\x12*\n" +
 	"\x02at\x18\x02 \x01(\v2\x1a.google.protobuf.TimestampR\x02at\x12\x1a\n" +
@@ -745,9 +968,10 @@ const file_hoist_v1_schedule_proto_rawDesc = "" +
 	"\venvironment\x18\x01 \x01(\tR\venvironment\x12\x12\n" +
 	"\x04flag\x18\x02 \x01(\tR\x04flag\x12\x16\n" +
 	"\x06status\x18\x03 \x01(\tR\x06status\x12)\n" +
-	"\x04read\x18\x0f \x01(\v2\x15.hoist.v1.ReadOptionsR\x04read\"y\n" +
+	"\x04read\x18\x0f \x01(\v2\x15.hoist.v1.ReadOptionsR\x04read\"\xb8\x01\n" +
 	"\x15ListSchedulesResponse\x120\n" +
-	"\tschedules\x18\x01 \x03(\v2\x12.hoist.v1.ScheduleR\tschedules\x12.\n" +
+	"\tschedules\x18\x01 \x03(\v2\x12.hoist.v1.ScheduleR\tschedules\x12=\n" +
+	"\x0eplanned_writes\x18\x02 \x03(\v2\x16.hoist.v1.PlannedWriteR\rplannedWrites\x12.\n" +
 	"\bposition\x18\x0f \x01(\v2\x12.hoist.v1.PositionR\bposition\"q\n" +
 	"\x12GetScheduleRequest\x12 \n" +
 	"\venvironment\x18\x01 \x01(\tR\venvironment\x12\x0e\n" +
@@ -757,10 +981,11 @@ const file_hoist_v1_schedule_proto_rawDesc = "" +
 	"\venvironment\x18\x01 \x01(\tR\venvironment\x12\x0e\n" +
 	"\x02id\x18\x02 \x01(\tR\x02id\x12\x10\n" +
 	"\x03ids\x18\x03 \x03(\tR\x03ids\x12,\n" +
-	"\x05write\x18\x0f \x01(\v2\x16.hoist.v1.WriteOptionsR\x05write\"n\n" +
+	"\x05write\x18\x0f \x01(\v2\x16.hoist.v1.WriteOptionsR\x05write\"\xab\x01\n" +
 	"\x0fScheduleReceipt\x12+\n" +
 	"\areceipt\x18\x01 \x01(\v2\x11.hoist.v1.ReceiptR\areceipt\x12.\n" +
-	"\bschedule\x18\x02 \x01(\v2\x12.hoist.v1.ScheduleR\bschedule2\x98\x03\n" +
+	"\bschedule\x18\x02 \x01(\v2\x12.hoist.v1.ScheduleR\bschedule\x12;\n" +
+	"\rplanned_write\x18\x03 \x01(\v2\x16.hoist.v1.PlannedWriteR\fplannedWrite2\x98\x03\n" +
 	"\x0fScheduleService\x12D\n" +
 	"\x06Create\x12\x1f.hoist.v1.CreateScheduleRequest\x1a\x19.hoist.v1.ScheduleReceipt\x12G\n" +
 	"\x04List\x12\x1e.hoist.v1.ListSchedulesRequest\x1a\x1f.hoist.v1.ListSchedulesResponse\x127\n" +
@@ -781,62 +1006,73 @@ func file_hoist_v1_schedule_proto_rawDescGZIP() []byte {
 	return file_hoist_v1_schedule_proto_rawDescData
 }
 
-var file_hoist_v1_schedule_proto_msgTypes = make([]protoimpl.MessageInfo, 9)
+var file_hoist_v1_schedule_proto_msgTypes = make([]protoimpl.MessageInfo, 11)
 var file_hoist_v1_schedule_proto_goTypes = []any{
 	(*Schedule)(nil),              // 0: hoist.v1.Schedule
-	(*ScheduleRun)(nil),           // 1: hoist.v1.ScheduleRun
-	(*CreateScheduleRequest)(nil), // 2: hoist.v1.CreateScheduleRequest
-	(*ListSchedulesRequest)(nil),  // 3: hoist.v1.ListSchedulesRequest
-	(*ListSchedulesResponse)(nil), // 4: hoist.v1.ListSchedulesResponse
-	(*GetScheduleRequest)(nil),    // 5: hoist.v1.GetScheduleRequest
-	(*ScheduleRequest)(nil),       // 6: hoist.v1.ScheduleRequest
-	(*ScheduleReceipt)(nil),       // 7: hoist.v1.ScheduleReceipt
-	nil,                           // 8: hoist.v1.Schedule.MetadataEntry
-	(*structpb.Value)(nil),        // 9: google.protobuf.Value
-	(*timestamppb.Timestamp)(nil), // 10: google.protobuf.Timestamp
-	(*Actor)(nil),                 // 11: hoist.v1.Actor
-	(*WriteOptions)(nil),          // 12: hoist.v1.WriteOptions
-	(*ReadOptions)(nil),           // 13: hoist.v1.ReadOptions
-	(*Position)(nil),              // 14: hoist.v1.Position
-	(*Receipt)(nil),               // 15: hoist.v1.Receipt
+	(*ScheduleLevel)(nil),         // 1: hoist.v1.ScheduleLevel
+	(*PlannedWrite)(nil),          // 2: hoist.v1.PlannedWrite
+	(*ScheduleRun)(nil),           // 3: hoist.v1.ScheduleRun
+	(*CreateScheduleRequest)(nil), // 4: hoist.v1.CreateScheduleRequest
+	(*ListSchedulesRequest)(nil),  // 5: hoist.v1.ListSchedulesRequest
+	(*ListSchedulesResponse)(nil), // 6: hoist.v1.ListSchedulesResponse
+	(*GetScheduleRequest)(nil),    // 7: hoist.v1.GetScheduleRequest
+	(*ScheduleRequest)(nil),       // 8: hoist.v1.ScheduleRequest
+	(*ScheduleReceipt)(nil),       // 9: hoist.v1.ScheduleReceipt
+	nil,                           // 10: hoist.v1.Schedule.MetadataEntry
+	(*structpb.Value)(nil),        // 11: google.protobuf.Value
+	(*timestamppb.Timestamp)(nil), // 12: google.protobuf.Timestamp
+	(*Actor)(nil),                 // 13: hoist.v1.Actor
+	(*Hold)(nil),                  // 14: hoist.v1.Hold
+	(*WriteOptions)(nil),          // 15: hoist.v1.WriteOptions
+	(*ReadOptions)(nil),           // 16: hoist.v1.ReadOptions
+	(*Position)(nil),              // 17: hoist.v1.Position
+	(*Receipt)(nil),               // 18: hoist.v1.Receipt
 }
 var file_hoist_v1_schedule_proto_depIdxs = []int32{
-	9,  // 0: hoist.v1.Schedule.target_value:type_name -> google.protobuf.Value
-	10, // 1: hoist.v1.Schedule.start:type_name -> google.protobuf.Timestamp
-	10, // 2: hoist.v1.Schedule.end:type_name -> google.protobuf.Timestamp
-	8,  // 3: hoist.v1.Schedule.metadata:type_name -> hoist.v1.Schedule.MetadataEntry
-	10, // 4: hoist.v1.Schedule.next:type_name -> google.protobuf.Timestamp
-	11, // 5: hoist.v1.Schedule.created_by:type_name -> hoist.v1.Actor
-	1,  // 6: hoist.v1.Schedule.runs:type_name -> hoist.v1.ScheduleRun
-	10, // 7: hoist.v1.ScheduleRun.due:type_name -> google.protobuf.Timestamp
-	10, // 8: hoist.v1.ScheduleRun.at:type_name -> google.protobuf.Timestamp
-	0,  // 9: hoist.v1.CreateScheduleRequest.schedule:type_name -> hoist.v1.Schedule
-	0,  // 10: hoist.v1.CreateScheduleRequest.schedules:type_name -> hoist.v1.Schedule
-	12, // 11: hoist.v1.CreateScheduleRequest.write:type_name -> hoist.v1.WriteOptions
-	13, // 12: hoist.v1.ListSchedulesRequest.read:type_name -> hoist.v1.ReadOptions
-	0,  // 13: hoist.v1.ListSchedulesResponse.schedules:type_name -> hoist.v1.Schedule
-	14, // 14: hoist.v1.ListSchedulesResponse.position:type_name -> hoist.v1.Position
-	13, // 15: hoist.v1.GetScheduleRequest.read:type_name -> hoist.v1.ReadOptions
-	12, // 16: hoist.v1.ScheduleRequest.write:type_name -> hoist.v1.WriteOptions
-	15, // 17: hoist.v1.ScheduleReceipt.receipt:type_name -> hoist.v1.Receipt
-	0,  // 18: hoist.v1.ScheduleReceipt.schedule:type_name -> hoist.v1.Schedule
-	2,  // 19: hoist.v1.ScheduleService.Create:input_type -> hoist.v1.CreateScheduleRequest
-	3,  // 20: hoist.v1.ScheduleService.List:input_type -> hoist.v1.ListSchedulesRequest
-	5,  // 21: hoist.v1.ScheduleService.Get:input_type -> hoist.v1.GetScheduleRequest
-	6,  // 22: hoist.v1.ScheduleService.Pause:input_type -> hoist.v1.ScheduleRequest
-	6,  // 23: hoist.v1.ScheduleService.Resume:input_type -> hoist.v1.ScheduleRequest
-	6,  // 24: hoist.v1.ScheduleService.Delete:input_type -> hoist.v1.ScheduleRequest
-	7,  // 25: hoist.v1.ScheduleService.Create:output_type -> hoist.v1.ScheduleReceipt
-	4,  // 26: hoist.v1.ScheduleService.List:output_type -> hoist.v1.ListSchedulesResponse
-	0,  // 27: hoist.v1.ScheduleService.Get:output_type -> hoist.v1.Schedule
-	7,  // 28: hoist.v1.ScheduleService.Pause:output_type -> hoist.v1.ScheduleReceipt
-	7,  // 29: hoist.v1.ScheduleService.Resume:output_type -> hoist.v1.ScheduleReceipt
-	7,  // 30: hoist.v1.ScheduleService.Delete:output_type -> hoist.v1.ScheduleReceipt
-	25, // [25:31] is the sub-list for method output_type
-	19, // [19:25] is the sub-list for method input_type
-	19, // [19:19] is the sub-list for extension type_name
-	19, // [19:19] is the sub-list for extension extendee
-	0,  // [0:19] is the sub-list for field type_name
+	11, // 0: hoist.v1.Schedule.target_value:type_name -> google.protobuf.Value
+	12, // 1: hoist.v1.Schedule.start:type_name -> google.protobuf.Timestamp
+	12, // 2: hoist.v1.Schedule.end:type_name -> google.protobuf.Timestamp
+	10, // 3: hoist.v1.Schedule.metadata:type_name -> hoist.v1.Schedule.MetadataEntry
+	12, // 4: hoist.v1.Schedule.next:type_name -> google.protobuf.Timestamp
+	13, // 5: hoist.v1.Schedule.created_by:type_name -> hoist.v1.Actor
+	3,  // 6: hoist.v1.Schedule.runs:type_name -> hoist.v1.ScheduleRun
+	14, // 7: hoist.v1.Schedule.hold:type_name -> hoist.v1.Hold
+	1,  // 8: hoist.v1.Schedule.later_levels:type_name -> hoist.v1.ScheduleLevel
+	12, // 9: hoist.v1.ScheduleLevel.at:type_name -> google.protobuf.Timestamp
+	12, // 10: hoist.v1.PlannedWrite.next:type_name -> google.protobuf.Timestamp
+	13, // 11: hoist.v1.PlannedWrite.created_by:type_name -> hoist.v1.Actor
+	14, // 12: hoist.v1.PlannedWrite.hold:type_name -> hoist.v1.Hold
+	12, // 13: hoist.v1.ScheduleRun.due:type_name -> google.protobuf.Timestamp
+	12, // 14: hoist.v1.ScheduleRun.at:type_name -> google.protobuf.Timestamp
+	0,  // 15: hoist.v1.CreateScheduleRequest.schedule:type_name -> hoist.v1.Schedule
+	0,  // 16: hoist.v1.CreateScheduleRequest.schedules:type_name -> hoist.v1.Schedule
+	15, // 17: hoist.v1.CreateScheduleRequest.write:type_name -> hoist.v1.WriteOptions
+	16, // 18: hoist.v1.ListSchedulesRequest.read:type_name -> hoist.v1.ReadOptions
+	0,  // 19: hoist.v1.ListSchedulesResponse.schedules:type_name -> hoist.v1.Schedule
+	2,  // 20: hoist.v1.ListSchedulesResponse.planned_writes:type_name -> hoist.v1.PlannedWrite
+	17, // 21: hoist.v1.ListSchedulesResponse.position:type_name -> hoist.v1.Position
+	16, // 22: hoist.v1.GetScheduleRequest.read:type_name -> hoist.v1.ReadOptions
+	15, // 23: hoist.v1.ScheduleRequest.write:type_name -> hoist.v1.WriteOptions
+	18, // 24: hoist.v1.ScheduleReceipt.receipt:type_name -> hoist.v1.Receipt
+	0,  // 25: hoist.v1.ScheduleReceipt.schedule:type_name -> hoist.v1.Schedule
+	2,  // 26: hoist.v1.ScheduleReceipt.planned_write:type_name -> hoist.v1.PlannedWrite
+	4,  // 27: hoist.v1.ScheduleService.Create:input_type -> hoist.v1.CreateScheduleRequest
+	5,  // 28: hoist.v1.ScheduleService.List:input_type -> hoist.v1.ListSchedulesRequest
+	7,  // 29: hoist.v1.ScheduleService.Get:input_type -> hoist.v1.GetScheduleRequest
+	8,  // 30: hoist.v1.ScheduleService.Pause:input_type -> hoist.v1.ScheduleRequest
+	8,  // 31: hoist.v1.ScheduleService.Resume:input_type -> hoist.v1.ScheduleRequest
+	8,  // 32: hoist.v1.ScheduleService.Delete:input_type -> hoist.v1.ScheduleRequest
+	9,  // 33: hoist.v1.ScheduleService.Create:output_type -> hoist.v1.ScheduleReceipt
+	6,  // 34: hoist.v1.ScheduleService.List:output_type -> hoist.v1.ListSchedulesResponse
+	0,  // 35: hoist.v1.ScheduleService.Get:output_type -> hoist.v1.Schedule
+	9,  // 36: hoist.v1.ScheduleService.Pause:output_type -> hoist.v1.ScheduleReceipt
+	9,  // 37: hoist.v1.ScheduleService.Resume:output_type -> hoist.v1.ScheduleReceipt
+	9,  // 38: hoist.v1.ScheduleService.Delete:output_type -> hoist.v1.ScheduleReceipt
+	33, // [33:39] is the sub-list for method output_type
+	27, // [27:33] is the sub-list for method input_type
+	27, // [27:27] is the sub-list for extension type_name
+	27, // [27:27] is the sub-list for extension extendee
+	0,  // [0:27] is the sub-list for field type_name
 }
 
 func init() { file_hoist_v1_schedule_proto_init() }
@@ -851,7 +1087,7 @@ func file_hoist_v1_schedule_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_hoist_v1_schedule_proto_rawDesc), len(file_hoist_v1_schedule_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   9,
+			NumMessages:   11,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

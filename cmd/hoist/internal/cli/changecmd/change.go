@@ -261,6 +261,7 @@ func showChangeRequest(a *command.App, c *hoistv1.Change) {
 	if cause := resetCauseText(c.GetEvents()); cause != "" {
 		a.Print("approvals %s\n", cause)
 	}
+	showHold(a, c.GetId(), c.GetHold())
 	showStartTime(a, c)
 	if id := c.GetRevertedPromotionId(); id != "" {
 		a.Print("rolls back promotion %s\n", id)
@@ -334,6 +335,21 @@ func commentLines(label string, events []*hoistv1.ChangeEvent) (lines []string) 
 		}
 	}
 	return lines
+}
+
+// showHold prints why a request or promotion is held, if it is.
+func showHold(a *command.App, id string, hold *hoistv1.Hold) {
+	if hold != nil {
+		a.Print("%s\n", holdText(id, hold))
+	}
+}
+
+// holdText returns "" for nil.
+func holdText(id string, hold *hoistv1.Hold) string {
+	if hold == nil {
+		return ""
+	}
+	return fmt.Sprintf("held, because %s; to resume it: hoist flag schedule resume %s", hold.GetReason(), id)
 }
 
 func isComment(e *hoistv1.ChangeEvent) bool { return e.GetMove() == string(fsm.ChangeActionComment) }

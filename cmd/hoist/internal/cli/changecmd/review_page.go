@@ -18,6 +18,8 @@ import (
 type reviewMessage interface {
 	proto.Message
 	timedRequest
+	GetId() string
+	GetHold() *hoistv1.Hold
 	GetExecutedRevision() uint64
 	GetNotes() string
 	GetCause() string
@@ -158,7 +160,7 @@ func approvalLines(m reviewMessage) []string {
 	if teams := m.GetMissingTeams(); len(teams) > 0 {
 		lines = append(lines, "Teams that must still approve: "+strings.Join(teams, ", "))
 	}
-	return append(lines, resetCauseText(m.GetEvents()))
+	return append(lines, resetCauseText(m.GetEvents()), holdText(m.GetId(), m.GetHold()))
 }
 
 // addImpact adds a preview, which may be nil.

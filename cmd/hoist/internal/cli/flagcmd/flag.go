@@ -209,7 +209,7 @@ func warnOfFailingWrites(ctx context.Context, a *command.App, n *remote.Node, ke
 	}
 }
 
-// overridesText lists the overrides of a flag, such as "kill, schedule/s4 (suspended)".
+// overridesText lists the overrides of a flag, such as "kill, schedule/s4 (held)".
 func overridesText(s *hoistv1.FlagState) string {
 	var owners []string
 	for _, x := range s.GetExposures() {

@@ -6,11 +6,9 @@ package flagcmd
 import (
 	"context"
 	"fmt"
-	"slices"
 	"strings"
 
 	"github.com/hoistflags/hoist/cmd/hoist/internal/command"
-	"github.com/hoistflags/hoist/cmd/hoist/internal/output"
 	"github.com/hoistflags/hoist/cmd/hoist/internal/remote"
 	"github.com/hoistflags/hoist/fsm/model"
 	"github.com/hoistflags/hoist/internal/format/phrase"
@@ -127,36 +125,4 @@ func scheduleHint(ctx context.Context, a *command.App, n *remote.Node, schedule 
 		return "no effect: the flag is already enabled"
 	}
 	return fmt.Sprintf("no effect on what the flag will serve: hoist flag get %s", schedule.GetFlag())
-}
-
-// schedulesInState returns the paused or suspended schedules of flags, or nil if they cannot be read, because a hint is optional.
-func schedulesInState(ctx context.Context, n *remote.Node, state model.ScheduleState, keys ...string) []*hoistv1.Schedule {
-	request := &hoistv1.ListSchedulesRequest{Environment: n.Environment, Status: string(state)}
-	if len(keys) == 1 {
-		request.Flag = keys[0]
-	}
-	response, err := n.Schedules.List(ctx, request)
-	if err != nil {
-		return nil
-	}
-	return slices.DeleteFunc(response.GetSchedules(), func(s *hoistv1.Schedule) bool { return !slices.Contains(keys, s.GetFlag()) })
-}
-
-// noteStoppedSchedules reports the schedules that are stopped after a kill or an unkill, and how to resume them.
-func noteStoppedSchedules(ctx context.Context, a *command.App, n *remote.Node, receipt *hoistv1.Receipt, keys ...string) {
-	if receipt.GetDryRun() || receipt.GetChangeId() != "" || a.Output != "table" {
-		return
-	}
-	for _, state := range []model.ScheduleState{model.ScheduleSuspended, model.SchedulePaused} {
-		schedules := schedulesInState(ctx, n, state, keys...)
-		if len(schedules) > output.MaxItems {
-			a.Notef("note: %d schedules are %s, and an unkill does not resume them: hoist flag schedule list --status %[2]s%s",
-				len(schedules), state, a.ScopedOptions())
-			continue
-		}
-		for _, s := range schedules {
-			a.Notef("note: schedule %s of flag %s is %s, and an unkill does not resume it. "+
-				"To resume it: hoist flag schedule resume %[1]s%[4]s", s.GetId(), s.GetFlag(), state, a.ScopedOptions())
-		}
-	}
 }

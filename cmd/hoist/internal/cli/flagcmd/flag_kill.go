@@ -34,12 +34,12 @@ func flagKillCommand(a *command.App) *cobra.Command {
 	c := &cobra.Command{
 		Use:   "kill KEY...",
 		Short: "Kill a flag: immediately serve its off variant to all users",
-		Long: `Serve the off variant to all users, regardless of the flag's rules, rollouts and schedules. A rollout on the flag is aborted, and its schedules
-are stopped. After "hoist flag unkill" the rollout stays aborted, and each schedule stays stopped until "hoist flag schedule resume". A
-stopped schedule is suspended, and loses its effect. If it keeps users off, it is paused instead, and keeps its effect.
+		Long: `Serve the off variant to all users, regardless of the flag's rules, rollouts and schedules. A rollout on the flag is aborted, and every
+plan that would give the feature to more users is held. "hoist flag unkill" serves what was served before the kill. The rollout stays
+aborted, and the plans stay held until "hoist flag schedule resume".
 
 A freeze does not block a kill. Several keys, --tag and --all are killed atomically. On a config, a kill aborts the rollout of its new
-value, or suspends its schedules if one of them serves the value.
+value, or holds its schedules and removes their effect if one of them serves the value.
 
 Edits of a killed flag are stored, but do not change what it serves, and neither does a repeated kill. --update makes the kill serve the off
 variant of the current definition, and shows both values; preview it with --dry-run.
@@ -127,7 +127,6 @@ func killSwitchCommand(a *command.App, c *cobra.Command, stateCommand fsm.Comman
 			return writeFlag(ctx, a, n, w, args[0], flagWrite{
 				pastTense:     pastTense,
 				hidesFlag:     pastTense == "killed",
-				togglesKill:   true,
 				singleVariant: true,
 				call: func(ctx context.Context, n *remote.Node, key string, o *hoistv1.WriteOptions) (*hoistv1.FlagReceipt, error) {
 					return call(ctx, n, flagSelection{key: key}, o)
@@ -147,11 +146,7 @@ func killSwitchCommand(a *command.App, c *cobra.Command, stateCommand fsm.Comman
 		} else if len(keys) == 0 {
 			description = fmt.Sprintf("no selected flag in %s needs to be %s", n.Environment, pastTense)
 		}
-		if err := a.Report(ctx, n, w, response, description); err != nil {
-			return err
-		}
-		noteStoppedSchedules(ctx, a, n, response.GetReceipt(), response.GetKeys()...)
-		return nil
+		return a.Report(ctx, n, w, response, description)
 	})
 	c, w = a.Changing(c, stateCommand)
 	return c, w
@@ -216,26 +211,19 @@ func withAllRollouts(a *command.App, c *cobra.Command, w *command.Writing, all *
 		if err != nil {
 			return err
 		}
-		if err := a.Report(cmd.Context(), n, w, response, describeKillAll(response, n.Environment)); err != nil {
-			return err
-		}
-		if len(response.GetSuspendedSchedules())+len(response.GetPausedSchedules()) > 0 && !w.DryRun && a.Output == "table" {
-			a.Notef("note: each schedule stays stopped until you resume it; to list them: hoist flag schedule list -e %s%s",
-				n.Environment, a.Target.Options)
-		}
-		return nil
+		return a.Report(cmd.Context(), n, w, response, describeKillAll(response, n.Environment))
 	}
 	return c
 }
 
-// describeKillAll returns the result of --all-rollouts, such as "1 rollout of dev ended, 2 schedules suspended".
+// describeKillAll returns the result of --all-rollouts, such as "1 rollout of dev ended, 2 schedules held".
 func describeKillAll(response *hoistv1.KillRolloutsResponse, environment string) string {
 	text := fmt.Sprintf("%s of %s ended", english.Plural(len(response.GetEnded()), "rollout", ""), environment)
 	if count := len(response.GetSuspendedSchedules()); count > 0 {
-		text += ", " + english.Plural(count, "schedule", "") + " suspended"
+		text += ", " + english.Plural(count, "schedule", "") + " held"
 	}
 	if count := len(response.GetPausedSchedules()); count > 0 {
-		text += ", " + english.Plural(count, "schedule", "") + " paused to keep users off"
+		text += ", " + english.Plural(count, "schedule", "") + " held while keeping users off"
 	}
 	return text
 }

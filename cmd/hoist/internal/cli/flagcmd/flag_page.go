@@ -14,7 +14,6 @@ import (
 	"github.com/hoistflags/hoist/cmd/hoist/internal/output"
 	"github.com/hoistflags/hoist/cmd/hoist/internal/remote"
 	"github.com/hoistflags/hoist/evaluator"
-	"github.com/hoistflags/hoist/fsm/model"
 	"github.com/hoistflags/hoist/internal/explain/effect"
 	"github.com/hoistflags/hoist/internal/explain/sentence"
 	hoistv1 "github.com/hoistflags/hoist/transport/api/hoist/v1"
@@ -34,7 +33,7 @@ func showFlagPage(ctx context.Context, a *command.App, n *remote.Node, response 
 	}
 	usage := fetchUsageSummary(ctx, n, f.GetKey(), now)
 	elsewhere := describeOtherEnvironments(ctx, n, f.GetKey())
-	suspended := schedulesInState(ctx, n, model.ScheduleSuspended, f.GetKey())
+	held := fetchHeldPlans(ctx, n, f.GetKey())
 	a.ShowPage(func(p *output.Page) {
 		status := s.GetStatus()
 		p.Title(f.GetKey()+" in "+n.Environment, output.StatusStyle(status).Of(status), output.Plain.Of(typeText(f)),
@@ -52,13 +51,14 @@ func showFlagPage(ctx context.Context, a *command.App, n *remote.Node, response 
 		p.Gap()
 		p.Field("End dates", endDateLines(definition.Until)...)
 		addUpcoming(p, timeline)
-		var resumeCommands []string
-		for _, schedule := range suspended {
-			schedules = slices.DeleteFunc(schedules, func(id string) bool { return id == schedule.GetId() })
-			schedules = append(schedules, schedule.GetId()+" (suspended)")
-			resumeCommands = append(resumeCommands, "hoist flag schedule resume "+schedule.GetId()+a.ScopedOptions())
+		var holds, resumeCommands []string
+		for _, plan := range held {
+			schedules = slices.DeleteFunc(schedules, func(id string) bool { return id == plan.id })
+			holds = append(holds, plan.id+", because "+plan.hold.GetReason())
+			resumeCommands = append(resumeCommands, "hoist flag schedule resume "+plan.id+a.ScopedOptions())
 		}
 		p.Field("Schedules", strings.Join(schedules, ", "))
+		p.Field("Held", holds...)
 		p.Commands("Resume", resumeCommands...)
 		p.Field("Elsewhere", elsewhere...)
 		p.Field("Usage", usage...)

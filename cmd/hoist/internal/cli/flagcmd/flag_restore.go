@@ -3,6 +3,7 @@ package flagcmd
 import (
 	"context"
 	"fmt"
+	"slices"
 	"strings"
 	"time"
 
@@ -97,19 +98,19 @@ func undoChange(ctx context.Context, a *command.App, n *remote.Node, w *command.
 		if err := checkKillBeganAt(ctx, n, key, last.GetRevision()); err != nil {
 			return err
 		}
-		return writeFlag(ctx, a, n, w, key, flagWrite{pastTense: "unkilled: reverted " + by, togglesKill: true, singleVariant: true,
+		return writeFlag(ctx, a, n, w, key, flagWrite{pastTense: "unkilled: reverted " + by, singleVariant: true,
 			call: func(ctx context.Context, n *remote.Node, key string, o *hoistv1.WriteOptions) (*hoistv1.FlagReceipt, error) {
 				return n.Flags.Unkill(ctx, &hoistv1.UnkillRequest{Environment: n.Environment, Key: key, Write: o})
 			}})
 	case verb == (fsm.Unkill{}).Verb():
-		return writeFlag(ctx, a, n, w, key, flagWrite{pastTense: "killed again: reverted " + by, togglesKill: true, hidesFlag: true,
+		return writeFlag(ctx, a, n, w, key, flagWrite{pastTense: "killed again: reverted " + by, hidesFlag: true,
 			call: func(ctx context.Context, n *remote.Node, key string, o *hoistv1.WriteOptions) (*hoistv1.FlagReceipt, error) {
 				return n.Flags.Kill(ctx, &hoistv1.KillRequest{Environment: n.Environment, Key: key, Reason: "unkill reverted", Write: o})
 			}})
 	case last.GetBefore() == last.GetAfter(): // an override: restoring a version would revert an unrelated change
 		help := "hoist rollout --help"
 		if strings.HasPrefix(verb, "schedule.") {
-			help = "hoist flag schedule list " + key + "; or hoist flag kill " + key + ", which stops its schedules at once"
+			help = "hoist flag schedule list " + key + "; or hoist flag kill " + key + ", which holds its planned raises"
 		} else if verb == (fsm.KillRollouts{}).Verb() {
 			help = "hoist flag schedule list " + key + " and hoist flag schedule resume ID, to resume a schedule; or " + help
 		} else if verb == "flag.disable" { // the disable only ended an occurrence
@@ -140,19 +141,20 @@ func undoChange(ctx context.Context, a *command.App, n *remote.Node, w *command.
 }
 
 func fetchLastChange(ctx context.Context, n *remote.Node, key string) (*hoistv1.AuditRow, error) {
-	response, err := n.Audit.List(ctx, &hoistv1.ListAuditRequest{Newest: true, Limit: 2,
+	response, err := n.Audit.List(ctx, &hoistv1.ListAuditRequest{Newest: true, Limit: 50,
 		Filter: &hoistv1.AuditFilter{Environment: n.Environment, Target: itemnode.Flag(key)}})
 	if err != nil {
 		return nil, err
 	}
-	if len(response.GetRows()) == 0 {
+	rows := slices.DeleteFunc(response.GetRows(), func(row *hoistv1.AuditRow) bool { return fsm.IsHoldEvent(row.GetVerb()) })
+	if len(rows) == 0 {
 		return nil, &failure.Error{
 			Code:    failure.ExitNotFound,
 			Message: fmt.Sprintf("no audit events found for flag %s in %s", key, n.Environment),
 			Try:     "hoist flag list",
 		}
 	}
-	previous, last := response.GetRows()[0], response.GetRows()[len(response.GetRows())-1]
+	previous, last := rows[max(0, len(rows)-2)], rows[len(rows)-1]
 	if previous.GetRevision() == last.GetRevision() && previous.GetBefore() == "" && previous.GetAfter() != "" {
 		return previous, nil // the flag was re-created with its kill
 	}

@@ -30,7 +30,6 @@ type flagWrite struct {
 	hidesFlag     bool   // the write is meant to hide the flag, so the no-effect hint is suppressed
 	removesFlag   bool   // clients lose the flag, so the caller confirms it if the flag is in use
 	singleVariant bool   // one variant for all users is intended, so no hint suggests another
-	togglesKill   bool   // the write kills or unkills the flag, so its stopped schedules are listed
 	needsEnabling bool   // the write edits the rules of a definition that is disabled
 	call          func(ctx context.Context, n *remote.Node, key string, o *hoistv1.WriteOptions) (*hoistv1.FlagReceipt, error)
 }
@@ -84,7 +83,7 @@ func writeFlag(ctx context.Context, a *command.App, n *remote.Node, w *command.W
 		result = fmt.Sprintf("rollout of config %s in %s aborted; all users get %s", key, n.Environment, output.Value(f.GetValue()))
 		for _, x := range response.GetState().GetExposures() { // only a schedule's override outlasts the kill
 			if x.GetRevision() == response.GetReceipt().GetRevision() {
-				result = fmt.Sprintf("schedules of config %s in %s suspended; all users get %s",
+				result = fmt.Sprintf("schedules of config %s in %s held; all users get %s",
 					key, n.Environment, output.Value(f.GetValue()))
 			}
 		}
@@ -105,9 +104,6 @@ func writeFlag(ctx context.Context, a *command.App, n *remote.Node, w *command.W
 		a.Notef("%s", output.Lines(output.WrapMessage(a.Stderr, output.Escaped(hint, ""))))
 	} else if write.needsEnabling && (!isExplained || w.GoesIntoRequest()) && response.GetState().GetStatus() == statusOff {
 		a.Notef("note: flag %s is disabled in %s, so its rules and targets have no effect until it is enabled", key, n.Environment)
-	}
-	if write.togglesKill {
-		noteStoppedSchedules(ctx, a, n, response.GetReceipt(), key)
 	}
 	return nil
 }

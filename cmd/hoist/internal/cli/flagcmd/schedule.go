@@ -26,7 +26,7 @@ func scheduleCommand(a *command.App) *cobra.Command {
 	return command.Noun("schedule", "Change what a flag serves at given times", "  hoist flag schedule list", []string{"schedules"},
 		scheduleCreateCommand(a), scheduleListCommand(a), scheduleGetCommand(a),
 		scheduleActionCommand(a, "pause", "Pause a schedule until it is resumed", "paused", nil),
-		scheduleActionCommand(a, "resume", "Resume a schedule that was paused, or suspended by a kill", "resumed", nil),
+		scheduleResumeCommand(a),
 		scheduleActionCommand(a, "delete", "Delete a schedule and remove its override", "ended", []string{"cancel", "rm"}),
 	)
 }
@@ -179,7 +179,7 @@ func scheduleListCommand(a *command.App) *cobra.Command {
 	c := &cobra.Command{
 		Use:     "list [FLAG]",
 		Aliases: []string{"ls"},
-		Short:   "List the schedules of an environment, the next run first",
+		Short:   "List everything that is planned: schedules, change requests, promotions and rollouts",
 		Args:    command.Between(0, "FLAG"),
 		Example: "  hoist flag schedule list\n  hoist flag schedule list new-checkout --status waiting",
 		RunE: a.Connected(func(ctx context.Context, n *remote.Node, args []string) error {
@@ -209,16 +209,25 @@ func scheduleListCommand(a *command.App) *cobra.Command {
 					s.GetName(), output.ActorDescription(s.GetCreatedBy()),
 				})
 			}
+			for _, w := range response.GetPlannedWrites() {
+				if w.GetNotice() != "" && w.GetStatus() == "waiting" {
+					a.Notef("warning: %s %s: %s", w.GetKind(), w.GetId(), w.GetNotice())
+				}
+				v.Rows = append(v.Rows, plannedWriteRow(w, request.GetFlag()))
+				if w.GetHold() != nil { // scripts pass the names to the other commands of schedules, of which only resume accepts these
+					v.Names = append(v.Names, w.GetId())
+				}
+			}
 			if a.ShowsTable() {
-				addPlannedWrites(ctx, a, n, request, &v)
+				defer noteHeldPlans(ctx, a, n, response)
 			}
 			if a.ShowsTable() && request.GetFlag()+request.GetStatus() == "" {
 				defer noteSegmentEndDates(ctx, a, n)
 			}
-			return a.ShowList(v, "No schedules found in %s.", n.Environment)
+			return a.ShowList(v, "No plans found in %s.", n.Environment)
 		}),
 	}
-	c.Flags().StringVar(&request.Status, "status", "", "only schedules with this status: waiting, active, paused, suspended or ended")
+	c.Flags().StringVar(&request.Status, "status", "", "only plans with this status: waiting, active, paused, held or ended")
 	return a.Printing(a.Scoped(c), output.ListFormats...)
 }
 
@@ -234,6 +243,9 @@ func compareNextRun(a, b *hoistv1.Schedule) int {
 }
 
 func scheduleActionText(s *hoistv1.Schedule) string {
+	if levels := s.GetLaterLevels(); len(levels) > 0 {
+		return "ramp to " + sentence.PercentCell(levels[0].GetPercentage()) + " " + output.Value(s.GetTargetValue())
+	}
 	switch s.GetAction() {
 	case "SET_VALUE":
 		return "serve " + output.Value(s.GetTargetValue())
@@ -247,6 +259,8 @@ func scheduleActionText(s *hoistv1.Schedule) string {
 
 func scheduleTimeText(s *hoistv1.Schedule) string {
 	switch {
+	case len(s.GetLaterLevels()) > 0:
+		return output.Time(s.GetLaterLevels()[0].GetAt())
 	case s.GetCron() != "":
 		return s.GetCron() + " " + cmp.Or(s.GetTimezone(), "UTC")
 	case s.GetEnd() != nil:
@@ -269,6 +283,9 @@ func scheduleGetCommand(a *command.App) *cobra.Command {
 			}
 			a.Print("%s  flag %s in %s: %s, %s  %s, next %s\n", s.GetId(), s.GetFlag(), s.GetEnvironment(),
 				scheduleActionText(s), scheduleTimeText(s), s.GetStatus(), output.Time(s.GetNext()))
+			if hold := s.GetHold(); hold != nil {
+				a.Print("  held, because %s\n", hold.GetReason())
+			}
 			for _, run := range s.GetRuns() {
 				line := fmt.Sprintf("  due %s  revision %d", output.Time(run.GetDue()), run.GetRevision())
 				if run.GetSkipped() > 0 {
@@ -282,7 +299,7 @@ func scheduleGetCommand(a *command.App) *cobra.Command {
 	return a.Printing(a.Scoped(c), "table", "json", "yaml")
 }
 
-// scheduleActionCommand returns the command that pauses, resumes or deletes a schedule.
+// scheduleActionCommand returns the command that pauses or deletes a schedule.
 func scheduleActionCommand(a *command.App, verb, short, pastTense string, aliases []string) *cobra.Command {
 	var w *command.Writing
 	c := &cobra.Command{
@@ -296,11 +313,8 @@ func scheduleActionCommand(a *command.App, verb, short, pastTense string, aliase
 		return command.Write(ctx, a, n, w, "schedule "+args[0]+" "+pastTense,
 			func(ctx context.Context, o *hoistv1.WriteOptions) (*hoistv1.ScheduleReceipt, error) {
 				r := &hoistv1.ScheduleRequest{Environment: n.Environment, Id: args[0], Write: o}
-				switch verb {
-				case "pause":
+				if verb == "pause" {
 					return n.Schedules.Pause(ctx, r)
-				case "resume":
-					return n.Schedules.Resume(ctx, r)
 				}
 				return n.Schedules.Delete(ctx, r)
 			})

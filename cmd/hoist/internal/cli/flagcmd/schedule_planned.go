@@ -6,91 +6,138 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"time"
 
-	"google.golang.org/protobuf/types/known/timestamppb"
+	"github.com/spf13/cobra"
 
 	"github.com/hoistflags/hoist/cmd/hoist/internal/command"
-	"github.com/hoistflags/hoist/cmd/hoist/internal/failure"
 	"github.com/hoistflags/hoist/cmd/hoist/internal/output"
 	"github.com/hoistflags/hoist/cmd/hoist/internal/remote"
 	"github.com/hoistflags/hoist/fsm"
+	"github.com/hoistflags/hoist/fsm/model"
 	hoistv1 "github.com/hoistflags/hoist/transport/api/hoist/v1"
 )
 
-// plannedWrite is a change request, a promotion or a rollout that is going to change flags.
-type plannedWrite struct {
-	id, action, status string
-	flags              []string
-	next               *timestamppb.Timestamp // nil if it is not known
-	by                 *hoistv1.Actor
+// This file has what concerns every kind of plan: schedules, change requests, promotions and rollouts.
+
+// plannedWriteRow returns the row of a request, a promotion or a rollout in a list of schedules. flag is the list's filter.
+func plannedWriteRow(w *hoistv1.PlannedWrite, flag string) []string {
+	flags := cmp.Or(flag, cmp.Or(w.GetFlags()...), "-")
+	if len(w.GetFlags()) > 1 {
+		flags += fmt.Sprintf(" and %d more", len(w.GetFlags())-1)
+	}
+	action := map[string]string{"request": "request %q", "promotion": "promotion from %s", "rollout": "rollout of %s"}[w.GetKind()]
+	next := w.GetNext()
+	if w.GetHold() != nil {
+		next = nil
+	}
+	return []string{w.GetId(), flags, fmt.Sprintf(action, w.GetSubject()), output.Time(w.GetNext()), w.GetStatus(), output.Time(next), "",
+		output.ActorDescription(w.GetCreatedBy())}
 }
 
-// addPlannedWrites completes a list of schedules with everything else that is planned for its flags. Scripts pass the IDs of piped rows
-// to the commands for schedules, so they get notes instead of rows.
-func addPlannedWrites(ctx context.Context, a *command.App, n *remote.Node, filter *hoistv1.ListSchedulesRequest, v *output.View) {
-	list, err := listPlannedWrites(ctx, n)
+// heldPlan is a held plan of any kind.
+type heldPlan struct {
+	id   string
+	hold *hoistv1.Hold
+}
+
+func heldPlansOf(list *hoistv1.ListSchedulesResponse) (plans []heldPlan) {
+	for _, s := range list.GetSchedules() {
+		plans = append(plans, heldPlan{s.GetId(), s.GetHold()})
+	}
+	for _, w := range list.GetPlannedWrites() {
+		plans = append(plans, heldPlan{w.GetId(), w.GetHold()})
+	}
+	return slices.DeleteFunc(plans, func(p heldPlan) bool { return p.hold == nil })
+}
+
+// fetchHeldPlans returns the held plans of a flag, or nil if they cannot be read, because a hint is optional.
+func fetchHeldPlans(ctx context.Context, n *remote.Node, flag string) []heldPlan {
+	request := &hoistv1.ListSchedulesRequest{Environment: n.Environment, Flag: flag, Status: string(model.ScheduleHeld)}
+	list, _ := n.Schedules.List(ctx, request)
+	return heldPlansOf(list)
+}
+
+// noteHeldPlans names each stop of a list with the command that resumes its plans.
+func noteHeldPlans(ctx context.Context, a *command.App, n *remote.Node, list *hoistv1.ListSchedulesResponse) {
+	var reasons []string
+	ids := map[string][]string{}
+	for _, p := range heldPlansOf(list) {
+		reason := p.hold.GetReason()
+		if ids[reason] = append(ids[reason], p.id); len(ids[reason]) == 1 {
+			reasons = append(reasons, reason)
+		}
+	}
+	options := a.ScopedOptions()
+	if slices.ContainsFunc(list.GetSchedules(), func(s *hoistv1.Schedule) bool { return s.GetHold() != nil }) {
+		options += command.ChangeOption(ctx, n)
+	}
+	for _, reason := range reasons[:min(len(reasons), output.MaxItems)] {
+		a.Notef("held, because %s; to resume: hoist flag schedule resume %s%s", reason, strings.Join(ids[reason], " "), options)
+	}
+}
+
+func scheduleResumeCommand(a *command.App) *cobra.Command {
+	var w *command.Writing
+	c := &cobra.Command{
+		Use:   "resume ID...",
+		Short: "Resume a held or paused schedule, change request, promotion or rollout",
+		Long: `Resume plans that a stop has held, or that were paused. A step whose time has passed can run at once, so at a terminal the command first
+shows the effect and asks.
+
+The environment's approval applies. A schedule needs --change in a protected environment. A request or a promotion waits for its
+approvers again, and the values of a request replace those that conflict with it.`,
+		Example: "  hoist flag schedule resume s42\n  hoist flag schedule resume new-checkout:default -e production --change \"the incident is over\"",
+		Args: func(cmd *cobra.Command, args []string) error {
+			return command.Takes("ID")(cmd, args[:min(1, len(args))])
+		},
+	}
+	c.RunE = a.Connected(func(ctx context.Context, n *remote.Node, args []string) error {
+		list, err := n.Schedules.List(ctx, &hoistv1.ListSchedulesRequest{Environment: n.Environment})
+		if err != nil {
+			return err
+		}
+		var schedules []string // they are resumed in one write, which needs one approval
+		for _, id := range args {
+			at := slices.IndexFunc(list.GetPlannedWrites(), func(p *hoistv1.PlannedWrite) bool { return p.GetId() == id })
+			if at < 0 {
+				schedules = append(schedules, id)
+			} else if err := resumePlans(ctx, a, n, w, list.GetPlannedWrites()[at].GetKind(), id); err != nil {
+				return err
+			}
+		}
+		if len(schedules) == 0 {
+			return nil
+		}
+		return resumePlans(ctx, a, n, w, "schedule", schedules...)
+	})
+	c, w = a.Changing(command.Confirming(c, "resuming"), fsm.SwitchSchedule{})
+	return c
+}
+
+// resumePlans resumes some schedules, or one plan of another kind.
+func resumePlans(ctx context.Context, a *command.App, n *remote.Node, w *command.Writing, kind string, ids ...string) error {
+	resume := func(ctx context.Context, o *hoistv1.WriteOptions) (*hoistv1.ScheduleReceipt, error) {
+		return n.Schedules.Resume(ctx, &hoistv1.ScheduleRequest{Environment: n.Environment, Ids: ids, Write: o})
+	}
+	if err := command.ConfirmEffect(ctx, a, w, resume); err != nil {
+		return err
+	}
+	response, err := command.Send(ctx, a, w, resume)
 	if err != nil {
-		a.Notef("warning: scheduled requests, promotions and rollouts may be missing: %s", failure.From(err).Message)
+		return err
 	}
-	slices.SortStableFunc(list, func(a, b plannedWrite) int { return a.next.AsTime().Compare(b.next.AsTime()) })
-	for _, w := range list {
-		if filter.GetFlag() != "" && !slices.Contains(w.flags, filter.GetFlag()) || !strings.HasPrefix(w.status, filter.GetStatus()) {
-			continue
-		}
-		flags := cmp.Or(filter.GetFlag(), cmp.Or(w.flags...), "-")
-		if len(w.flags) > 1 {
-			flags += fmt.Sprintf(" and %d more", len(w.flags)-1)
-		}
-		if output.IsTerminal(a.Stdout) {
-			v.Rows = append(v.Rows, []string{w.id, flags, w.action, "-", w.status, output.Time(w.next), "", output.ActorDescription(w.by)})
-		} else {
-			a.Notef("also planned: %s", strings.Join([]string{w.id, flags, w.action, w.status, output.Time(w.next)}, "  "))
-		}
+	name := kind + " " + strings.Join(ids, ", ")
+	if response.GetPlannedWrite().GetStatus() != "not scheduled" || w.DryRun {
+		return a.Report(ctx, n, w, response, name+" resumed")
 	}
-}
-
-// listPlannedWrites returns the requests with a start time, the scheduled promotions and the live rollouts of an environment. With an
-// error, it returns those that it could read.
-func listPlannedWrites(ctx context.Context, n *remote.Node) (list []plannedWrite, err error) {
-	changes, changesErr := n.Changes.List(ctx, &hoistv1.ListChangesRequest{Environment: n.Environment, Open: true})
-	for _, c := range changes.GetChanges() {
-		if at := cmp.Or(c.GetScheduledAt(), c.GetStartAt()); at != nil && c.GetKind() != string(fsm.ChangePromotion) {
-			list = append(list, plannedWrite{c.GetId(), fmt.Sprintf("request %q", c.GetTitle()),
-				plannedStatus(c.GetStatus(), len(c.GetBlockers()) > 0, c.GetNotice()), c.GetWrittenFlags(), at, c.GetAuthor()})
-		}
+	if err := a.Report(ctx, n, w, response, name+" waits for approval"); err != nil {
+		return err
 	}
-	rollouts, rolloutsErr := n.Rollouts.List(ctx, &hoistv1.ListRolloutsRequest{Environment: n.Environment, Live: true})
-	for _, r := range rollouts.GetRollouts() {
-		w := plannedWrite{r.GetId(), "rollout of " + r.GetCandidate(), "active", []string{r.GetFlag()}, r.GetHoldEnd(), r.GetBy()}
-		if r.GetReason() != "" {
-			w.status, w.next = "paused", nil
-		}
-		list = append(list, w)
+	id := ids[0] + a.Target.Options
+	a.Notef("an approver reviews it with: hoist change get %s", id)
+	if next := response.GetPlannedWrite().GetNext(); next == nil || next.AsTime().Before(time.Now()) {
+		a.Notef("then: hoist change apply %s", id)
 	}
-	request := &hoistv1.ListPromotionsRequest{TargetEnvironment: n.Environment, Status: string(fsm.ChangeScheduled)}
-	for {
-		page, err := n.Promotes.List(ctx, request)
-		for _, p := range page.GetPromotions() {
-			list = append(list, plannedWrite{p.GetId(), "promotion from " + p.GetSourceEnvironment(),
-				plannedStatus(p.GetStatus(), len(p.GetBlockers()) > 0, p.GetNotice()), p.GetWrittenFlags(), p.GetScheduledAt(),
-				p.GetCreatedBy()})
-		}
-		request.PageToken = page.GetNextPageToken()
-		if request.PageToken == "" {
-			return list, cmp.Or(changesErr, rolloutsErr, err)
-		}
-	}
-}
-
-// plannedStatus words the status of a request or promotion like that of a schedule.
-func plannedStatus(status string, isBlocked bool, notice string) string {
-	switch {
-	case isBlocked:
-		return "blocked"
-	case status == string(fsm.ChangeScheduled) && notice != "":
-		return "waiting(weakened)"
-	case status == string(fsm.ChangeScheduled):
-		return "waiting"
-	}
-	return "not scheduled"
+	return nil
 }

@@ -126,7 +126,7 @@ func withRolloutAction(
 				if r, err := getRollout(ctx, n, args[0]); err == nil && model.Phase(r.GetPhase()) == model.PhaseCompleted {
 					f.Message = "rollout " + r.GetId() + " has completed; undo reverts it, unless the flag has been edited since"
 					f.Try = fmt.Sprintf("hoist flag undo %s -e %s%s", r.GetFlag(), n.Environment, a.Target.Options)
-					if option := changeOption(ctx, n); option != "" {
+					if option := command.ChangeOption(ctx, n); option != "" {
 						f.Try += option + "\n   or: " + failure.Step(f.Try+" --comment REASON", "to turn a feature off at once")
 					}
 					return f
@@ -213,15 +213,4 @@ func awaitRetry(
 		return err
 	}
 	return awaitRollout(ctx, a, n, id, true, wait)
-}
-
-// changeOption returns what an advised command needs to edit the environment. If the policy cannot be read, that command reports why.
-func changeOption(ctx context.Context, n *remote.Node) string {
-	list, _ := n.Envs.List(ctx, &hoistv1.ListEnvironmentsRequest{})
-	for _, e := range list.GetEnvironments() {
-		if e.GetKey() == n.Environment && e.GetPolicy().GetProtected() {
-			return " --change TITLE"
-		}
-	}
-	return ""
 }

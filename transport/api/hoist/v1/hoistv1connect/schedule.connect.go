@@ -50,9 +50,11 @@ const (
 // ScheduleServiceClient is a client for the hoist.v1.ScheduleService service.
 type ScheduleServiceClient interface {
 	Create(context.Context, *v1.CreateScheduleRequest) (*v1.ScheduleReceipt, error)
+	// List returns everything that is planned in an environment.
 	List(context.Context, *v1.ListSchedulesRequest) (*v1.ListSchedulesResponse, error)
 	Get(context.Context, *v1.GetScheduleRequest) (*v1.Schedule, error)
 	Pause(context.Context, *v1.ScheduleRequest) (*v1.ScheduleReceipt, error)
+	// Resume resumes paused or held schedules, or one held change request, promotion or rollout.
 	Resume(context.Context, *v1.ScheduleRequest) (*v1.ScheduleReceipt, error)
 	// Delete removes the schedule. The flag serves its definition again.
 	Delete(context.Context, *v1.ScheduleRequest) (*v1.ScheduleReceipt, error)
@@ -175,9 +177,11 @@ func (c *scheduleServiceClient) Delete(ctx context.Context, req *v1.ScheduleRequ
 // ScheduleServiceHandler is an implementation of the hoist.v1.ScheduleService service.
 type ScheduleServiceHandler interface {
 	Create(context.Context, *v1.CreateScheduleRequest) (*v1.ScheduleReceipt, error)
+	// List returns everything that is planned in an environment.
 	List(context.Context, *v1.ListSchedulesRequest) (*v1.ListSchedulesResponse, error)
 	Get(context.Context, *v1.GetScheduleRequest) (*v1.Schedule, error)
 	Pause(context.Context, *v1.ScheduleRequest) (*v1.ScheduleReceipt, error)
+	// Resume resumes paused or held schedules, or one held change request, promotion or rollout.
 	Resume(context.Context, *v1.ScheduleRequest) (*v1.ScheduleReceipt, error)
 	// Delete removes the schedule. The flag serves its definition again.
 	Delete(context.Context, *v1.ScheduleRequest) (*v1.ScheduleReceipt, error)

@@ -1,0 +1,93 @@
+package fsm
+
+import (
+	"cmp"
+	"slices"
+	"strings"
+
+	"github.com/hoistflags/hoist/fsm/model"
+)
+
+// This file lists the held plans, and settles the conflicts of a request that is resumed.
+
+// HeldPlan is a schedule, a change request, a promotion or a rollout that a stop holds.
+type HeldPlan struct {
+	Kind  string // schedule, request, promotion or rollout
+	ID    string
+	Title string // of a request
+	Flags []string
+	Hold  *model.PlanHold
+}
+
+// HeldPlans returns the held plans of an environment, in the order of their times.
+func (s *State) HeldPlans(e *Environment) (plans []HeldPlan) {
+	for _, x := range slices.Concat(e.schedules(true), e.schedules(false)) {
+		if hold := ScheduleHold(x); hold != nil {
+			plans = append(plans, HeldPlan{Kind: "schedule", ID: x.Schedule.PublicID(), Flags: []string{x.Flag}, Hold: hold})
+		}
+	}
+	for _, c := range registryGetAll(&e.changes, e.changes.openIDs) {
+		if c.Hold.AwaitsResume() {
+			kind := ifElse(c.Kind == ChangePromotion, "promotion", "request")
+			plans = append(plans, HeldPlan{Kind: kind, ID: c.ID, Title: c.Title, Flags: s.FlagsWrittenBy(e, c), Hold: c.Hold})
+		}
+	}
+	for _, r := range e.LiveRollouts() {
+		if hold := RolloutHold(r); hold != nil {
+			plans = append(plans, HeldPlan{Kind: "rollout", ID: r.ID, Flags: []string{r.Flag}, Hold: hold})
+		}
+	}
+	slices.SortFunc(plans, func(a, b HeldPlan) int {
+		return cmp.Or(cmp.Compare(a.Hold.DueAt, b.Hold.DueAt), cmp.Compare(a.ID, b.ID))
+	})
+	return plans
+}
+
+// FlagsWrittenBy returns the sorted keys of the flags that an open request or promotion writes.
+func (s *State) FlagsWrittenBy(e *Environment, c *Change) (keys []string) {
+	for _, node := range (&draft{state: s, env: e}).nodesWrittenBy(c) {
+		if key, isFlag := flagKey(node); isFlag {
+			keys = append(keys, key)
+		}
+	}
+	return sortedSet(keys)
+}
+
+// ScheduleHold returns the hold of a schedule, or nil. That includes an end date or an older schedule that a kill has stopped.
+func ScheduleHold(x model.Override) *model.PlanHold {
+	if x.Progress.Hold != nil || !isHalted(x) {
+		return x.Progress.Hold
+	}
+	return &model.PlanHold{Stop: x.Revision, Reason: "a kill has stopped it"}
+}
+
+// RolloutHold returns the hold of a rollout, or nil.
+func RolloutHold(r *model.Rollout) *model.PlanHold {
+	if w := r.HoldingWait(); w != nil {
+		return &model.PlanHold{Stop: w.Stop, Reason: strings.TrimPrefix(w.Why, heldText(""))}
+	}
+	return nil
+}
+
+// ResolvingEdit returns the edit after which the values of a request win its conflicts with later writes. It returns nil if the request has
+// no such conflict, and fails if it has a conflict of another kind.
+func (e *Environment) ResolvingEdit(c *Change) (Command, error) {
+	var paths []string
+	for _, command := range c.Commands() {
+		t := command.target()
+		if !c.merges() || !e.isDecidedByMerge(command) || !isEditedAfter(e.versions(t.Object, t.Key), c.Base, command) {
+			continue
+		}
+		_, conflicts, _ := e.mergeCommand(c, command, nil)
+		for _, conflict := range conflicts {
+			paths = append(paths, nodeOf(command)+"/"+conflict.Path)
+		}
+	}
+	if len(paths) == 0 {
+		return nil, nil
+	}
+	edit := EditChange{Scope: model.Scope{Tenant: e.tenant, Environment: e.key}, ID: c.ID, Named: paths}
+	merged, err := c.With(e, edit)
+	edit.Commands, edit.Since, edit.Record, edit.Files, edit.Named = merged.Commands, merged.Since, merged.Record, c.Files, c.Named
+	return edit, err
+}

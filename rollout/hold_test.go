@@ -1,0 +1,312 @@
+package rollout_test
+
+import (
+	"bytes"
+	"fmt"
+	"slices"
+	"strconv"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+	"pgregory.net/rapid"
+
+	"github.com/hoistflags/hoist/evaluator"
+	"github.com/hoistflags/hoist/fsm"
+	"github.com/hoistflags/hoist/fsm/model"
+	"github.com/hoistflags/hoist/internal/testsupport/proptest"
+)
+
+// transcript runs statements such as "set 25; request 50 60; kill; wait 90; unkill; serves 25" against the controller. They concern the
+// flag f, whose rule pilot serves on in DE and AT, and which requires the flag parent. Numbers are percentages, or minutes from the start.
+type transcript struct {
+	*world
+	start time.Time
+}
+
+func withTranscript(t *testing.T, test func(s transcript)) {
+	withController(t, func(w *world) {
+		s := transcript{w, time.Now()}
+		for _, key := range []string{"parent", "other", "f"} {
+			w.createFlagServingOff(key)
+			w.mustApply(s.edit(key, func(f *evaluator.Flag) { f.Default = &evaluator.Serve{Variant: "on"} }))
+		}
+		w.mustApply(s.edit("f", func(f *evaluator.Flag) {
+			f.Default, f.Prerequisites = serveOnTo(0), []evaluator.Prerequisite{{Flag: "parent", Variants: []string{"on"}}}
+			f.Rules = []evaluator.Rule{{ID: "pilot", If: countryIn("DE", "AT"), Then: evaluator.Serve{Variant: "on"}}}
+		}))
+		test(s)
+	})
+}
+
+func countryIn(countries ...string) []evaluator.Clause {
+	c := evaluator.Clause{Attribute: "country", Operator: evaluator.OpIn}
+	for _, country := range countries {
+		c.Values = append(c.Values, evaluator.String(country))
+	}
+	return []evaluator.Clause{c}
+}
+
+func serveOnTo(percent int) *evaluator.Serve {
+	if percent == 0 {
+		return &evaluator.Serve{Variant: "off"}
+	}
+	return &evaluator.Serve{Split: &evaluator.Split{
+		Weights: []evaluator.Weight{{Variant: "on", Weight: 1000 * percent}, {Variant: "off", Weight: 1000 * (100 - percent)}}}}
+}
+
+func (s transcript) edit(key string, change func(*evaluator.Flag)) fsm.PutFlag {
+	record, _ := s.devEnvironment().Flag(key)
+	f := *record.Flag()
+	f.Rules = slices.Clone(f.Rules)
+	change(&f)
+	return fsm.PutFlag{Scope: dev, Flag: &f}
+}
+
+func (s transcript) setDefault(percent int) fsm.PutFlag {
+	return s.edit("f", func(f *evaluator.Flag) { f.Default = serveOnTo(percent) })
+}
+
+func (s transcript) at(minute int) int64 {
+	return s.start.Add(time.Duration(minute) * time.Minute).UnixMilli()
+}
+
+func (s transcript) request(minute int, commands ...fsm.Command) fsm.Command {
+	return fsm.OpenChange{Scope: dev, Title: "planned", StartAt: s.at(minute), Commands: commands}
+}
+
+// command returns the write of a statement, or nil if it is none.
+func (s transcript) command(verb string, n []int) fsm.Command {
+	schedule := func(x model.Schedule) fsm.Command {
+		x.Flag = "f"
+		return fsm.PutSchedule{Scope: dev, Schedule: &x}
+	}
+	switch verb {
+	case "set":
+		return s.store.State().WithCuts(s.setDefault(n[0]), []string{"default"})
+	case "disable-rule":
+		return s.edit("f", func(f *evaluator.Flag) { f.Rules[0].Disabled = true })
+	case "narrow":
+		return s.edit("f", func(f *evaluator.Flag) { f.Rules[0].If = countryIn("DE") })
+	case "widen":
+		return s.edit("f", func(f *evaluator.Flag) { f.Rules[0].If = countryIn("DE", "AT", "CH") })
+	case "describe":
+		return s.edit("f", func(f *evaluator.Flag) { f.Description += "." })
+	case "kill", "kill-parent":
+		return fsm.Kill{Scope: dev, Key: map[string]string{"kill": "f", "kill-parent": "parent"}[verb]}
+	case "unkill", "unkill-parent":
+		return fsm.Unkill{Scope: dev, Key: map[string]string{"unkill": "f", "unkill-parent": "parent"}[verb]}
+	case "disable", "enable":
+		return fsm.SetEnabled{Scope: dev, Key: "f", Enabled: verb == "enable"}
+	case "request":
+		return s.request(n[1], s.setDefault(n[0]))
+	case "request-with-kill":
+		return s.request(n[1], s.setDefault(n[0]), fsm.Kill{Scope: dev, Key: "other"})
+	case "request-kill":
+		return s.request(n[0], fsm.Kill{Scope: dev, Key: "f"})
+	case "once", "permanent":
+		return schedule(model.Schedule{Action: model.ActionPercentage, Weight: 1000 * n[0], Start: model.Instant(s.at(n[1])),
+			Permanent: verb == "permanent"})
+	case "window":
+		return schedule(model.Schedule{Action: model.ActionPercentage, Weight: 1000 * n[0], Start: model.Instant(s.at(n[1])),
+			End: model.Instant(s.at(n[2]))})
+	case "recurring":
+		return schedule(model.Schedule{Action: model.ActionPercentage, Weight: 1000 * n[0], Cron: "*/10 * * * *", Zone: "UTC",
+			Start: model.Instant(s.at(n[1])), End: model.Instant(s.at(n[2]))})
+	case "end":
+		return schedule(model.Schedule{Action: model.ActionDisable, Start: model.Instant(s.at(n[0]))})
+	case "ramp": // pairs of a percentage and a minute
+		ramp := model.Schedule{Variant: "on", Base: "off"}
+		for level := range slices.Chunk(n, 2) {
+			ramp.Levels = append(ramp.Levels, model.Level{Weight: 1000 * level[0], At: model.Instant(s.at(level[1]))})
+		}
+		return schedule(ramp)
+	}
+	return nil
+}
+
+func (s transcript) run(script string) {
+	s.t.Helper()
+	for statement := range strings.SplitSeq(script, ";") {
+		words := strings.Fields(statement)
+		n := make([]int, len(words)-1)
+		for i, word := range words[1:] {
+			n[i], _ = strconv.Atoi(word) // the argument of "events" is no number
+		}
+		switch words[0] {
+		case "rollout":
+			s.startRollout("kind: RolloutPlan\nname: p\nflag: f\ntarget: {variant: \"on\"}\nanalysis: none\n" +
+				"steps: [{setWeight: 25}, {hold: 1h}, {setWeight: 80}, {hold: 100h}]")
+			s.advanceTime(time.Second)
+		case "wait":
+			s.advanceTime(time.Until(time.UnixMilli(s.at(n[0]))))
+		case "elect":
+			s.electNewLeader()
+		case "resume":
+			s.resumeAll()
+		case "serves":
+			require.InDelta(s.t, n[0], len(s.usersWithFeature())/10, 3, statement)
+		case "held":
+			s.advanceTime(5 * time.Second)
+			require.Len(s.t, s.store.State().HeldPlans(s.devEnvironment()), n[0], statement)
+		case "other-is-killed":
+			require.Equal(s.t, n[0] == 1, model.Killed(s.devEnvironment().Overrides("other")), statement)
+		case "events":
+			events := slices.DeleteFunc(s.store.State().Audit(0, 1000), func(e model.Audit) bool { return e.Verb != words[2] })
+			require.Len(s.t, events, n[0], statement)
+		default:
+			_, err := s.tryApply(s.command(words[0], n))
+			require.NoError(s.t, err, statement)
+		}
+	}
+}
+
+// resumeAll resumes the held plans with the commands that the API uses.
+func (s transcript) resumeAll() {
+	for _, plan := range s.store.State().HeldPlans(s.devEnvironment()) {
+		switch plan.Kind {
+		case "schedule":
+			s.mustApply(fsm.SwitchSchedule{Scope: dev, Flag: "f", ID: strings.TrimPrefix(plan.ID, "f:default"), Running: true})
+		case "rollout":
+			s.transitionRollout(plan.ID, model.RolloutActionResume)
+		default:
+			c, _ := s.devEnvironment().Change(plan.ID)
+			edit, err := s.devEnvironment().ResolvingEdit(c)
+			require.NoError(s.t, err)
+			if edit != nil {
+				s.mustApply(edit)
+			}
+			s.mustApply(fsm.TransitionChange{Scope: dev, ID: c.ID, Action: fsm.ChangeActionApply})
+		}
+	}
+	s.advanceTime(time.Second)
+}
+
+// usersWithFeature returns those of 1,000 users outside the pilot who get on.
+func (s transcript) usersWithFeature() (users []string) {
+	for i := range 1000 {
+		if key := fmt.Sprint("user-", i); s.devEnvironment().Snapshot().Evaluate("f", evaluator.NewContext(key)).Variant == "on" {
+			users = append(users, key)
+		}
+	}
+	return users
+}
+
+// requireSameStateElsewhere compares the state with that of a server that applies the log in one batch, and of one that loads a snapshot.
+func (s transcript) requireSameStateElsewhere() {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	replayed, loaded, saved := fsm.NewStore(), fsm.NewStore(), &bytes.Buffer{}
+	replayed.Apply(s.log)
+	require.Equal(s.t, s.store.State().FullHash(), replayed.State().FullHash())
+	require.NoError(s.t, s.store.State().Save(saved))
+	require.NoError(s.t, loaded.Load(saved))
+}
+
+func TestHold_Transcripts(t *testing.T) {
+	for name, script := range map[string]string{
+		"a kill holds a request":     "set 25; request 50 60; kill; held 1; wait 90; unkill; serves 25; resume; serves 50; held 0",
+		"a disable holds a schedule": "set 25; once 50 60; disable; wait 90; enable; serves 25; held 1; resume; serves 50",
+		"a cut holds a lower step":   "set 50; request 20 60; set 5; wait 90; serves 5; held 1; resume; serves 20",
+		"a kill holds a launch":      "permanent 100 60; kill; unkill; wait 90; serves 0; held 1",
+		"a disabled rule holds":      "request 100 60; disable-rule; wait 90; serves 0; held 1",
+		"a narrowed rule holds":      "window 100 60 120; narrow; wait 90; serves 0; wait 130; resume; serves 0; held 0",
+		"a prerequisite holds":       "set 25; once 50 60; kill-parent; wait 90; unkill-parent; serves 25",
+		"a rollout is paused":        "rollout; disable-rule; held 1; wait 90; serves 25; resume; wait 200; serves 80",
+		"a scheduled kill holds":     "set 25; request-kill 30; once 50 60; wait 90; unkill; serves 25; held 1",
+		"a new leader misses none":   "set 25; once 50 1; elect; kill; wait 2; unkill; serves 25; held 1",
+
+		"an unkill serves the level of a ramp":  "ramp 25 -1 80 60; kill; wait 90; unkill; serves 25; resume; serves 80",
+		"a cut replaces the level of a ramp":    "ramp 25 -1 80 60; set 5; serves 5; wait 90; serves 5; held 1; resume; serves 80",
+		"a cut to the base of a ramp":           "ramp 25 -1; set 0; serves 0; held 1; resume; serves 25",
+		"a held ramp still ends":                "ramp 25 -1 80 60 0 120; set 5; wait 90; serves 5; wait 130; serves 0; held 0",
+		"a second cut holds a lower level":      "ramp 50 -1 10 60; set 20; held 1; set 5; wait 90; serves 5",
+		"changed levels resume a ramp":          "ramp 25 -1 80 60; kill; unkill; held 1; ramp 25 -1 70 60; held 0; wait 90; serves 70",
+		"unchanged levels do not":               "ramp 25 -1 80 60; kill; unkill; ramp 25 -1 80 60; wait 90; serves 25",
+		"a cut window still ends":               "set 10; window 80 1 60; wait 5; set 5; serves 5; wait 90; serves 5; held 0",
+		"a cut recurring schedule stays cut":    "recurring 80 1 60; wait 15; serves 80; set 0; wait 35; serves 0; wait 90; serves 0",
+		"a held recurring schedule still ends":  "recurring 80 1 60; wait 15; set 0; set 10; wait 90; serves 10",
+		"a held request still kills":            "set 25; request-with-kill 50 60; kill; wait 50; other-is-killed 0; wait 61; other-is-killed 1",
+		"a held request is announced":           "request 50 3000; kill; wait 1500; events 1 change.hold; wait 1600; events 1 change.remind",
+		"and announced when it is due":          "request 50 3000; kill; wait 3001; events 2 change.remind; wait 9000; events 2 change.remind",
+		"a held schedule is announced as often": "once 50 3000; kill; wait 3001; events 1 schedule.hold; events 2 schedule.remind",
+
+		"a reduction runs under a kill": "set 50; request 20 60; kill; held 0; wait 90; unkill; serves 20",
+		"an end runs under a kill":      "set 50; end 60; kill; wait 90; unkill; serves 0",
+		"a window ends under a kill":    "window 80 1 60; wait 5; kill; held 0; wait 90; unkill; serves 0",
+		"a raise by hand holds nothing": "set 10; once 50 60; set 20; widen; describe; held 0; wait 90; serves 50",
+		"a planned cut holds nothing":   "set 50; once 10 30; once 80 60; wait 90; serves 80",
+		"a later plan runs":             "set 25; set 5; request 50 60; wait 90; serves 50",
+		"a plan during a kill runs":     "set 25; kill; request 50 60; wait 90; unkill; serves 50",
+		"unless a cut follows it":       "set 25; kill; once 50 60; set 5; wait 90; unkill; serves 5",
+	} {
+		t.Run(name, func(t *testing.T) {
+			withTranscript(t, func(s transcript) {
+				s.run(script)
+				s.requireSameStateElsewhere()
+			})
+		})
+	}
+}
+
+// The controller does not run between the stop and the time of the plan, so the step itself must bring about the verdict.
+func TestHold_DoesNotDependOnTheController(t *testing.T) {
+	withTranscript(t, func(s transcript) {
+		s.run("set 25; request 50 60; once 80 70")
+		s.whileStopped(func() {
+			s.run("kill; unkill; wait 90")
+			s.requireSameStateElsewhere()
+			_, err := s.tryApplyAs(model.Actor{Kind: model.ActorSystem},
+				fsm.AdvanceSchedule{Scope: dev, Flag: "f", ID: s.devEnvironment().Scheduled()[0].Schedule.ID}, nil)
+			require.NoError(t, err)
+		})
+		s.run("held 2; serves 25")
+	})
+}
+
+func TestHold_NoPlanRaisesAfterAStop(t *testing.T) {
+	lifts := map[string]string{"kill": "unkill", "disable": "enable", "kill-parent": "unkill-parent", "set 5": "describe",
+		"disable-rule": "describe", "narrow": "describe"}
+	proptest.Check(t, func(r *rapid.T) {
+		percent, minute := rapid.SampledFrom([]int{0, 2, 15, 40, 90}), rapid.IntRange(1, 9)
+		first := rapid.SampledFrom([]string{"set 25", "ramp 25 -1 90 55 2 75 40 85", "rollout"}).Draw(r, "first")
+		var plans []string
+		for range rapid.IntRange(1, 4).Draw(r, "plans") {
+			kind := rapid.SampledFrom([]string{"request", "once", "permanent", "window", "recurring"}).Draw(r, "kind")
+			plans = append(plans, fmt.Sprintf("%s %d %d 95", kind, percent.Draw(r, "percent"), 10*minute.Draw(r, "start")))
+		}
+		stop := rapid.SampledFrom([]string{"kill", "disable", "kill-parent", "set 5", "disable-rule", "narrow"}).Draw(r, "stop")
+		stopAt, failsAt, ends := 10*minute.Draw(r, "stop at")-9, rapid.IntRange(1, 3).Draw(r, "leader fails"), rapid.Bool().Draw(r, "ends")
+		withTranscript(t, func(s transcript) {
+			s.run(first)
+			for _, plan := range plans {
+				words, n := strings.Fields(plan), []int{0, 0, 95}
+				n[0], _ = strconv.Atoi(words[1])
+				n[1], _ = strconv.Atoi(words[2])
+				_, _ = s.tryApply(s.command(words[0], n)) // a plan that conflicts with the others is left out
+			}
+			if ends {
+				s.run("end 110")
+			}
+			s.run(fmt.Sprint("wait ", stopAt))
+			left := s.usersWithFeature()
+			if stop == "set 5" && (first == "rollout" || len(left) < 100) {
+				return // it is rejected, or is no cut
+			}
+			s.failLeaderAtEntry(s.controllerEntries+failsAt, failsAt%2 == 0)
+			if s.run(stop); stop == "set 5" {
+				left = s.usersWithFeature()
+			}
+			s.run(lifts[stop])
+			for at := stopAt + 10; at <= 105; at += 10 {
+				s.run(fmt.Sprint("wait ", at))
+				require.Subset(t, left, s.usersWithFeature(), "%s; %q; %s at %d; minute %d", first, plans, stop, stopAt, at)
+			}
+			if s.run("wait 120"); ends {
+				require.Empty(t, s.usersWithFeature(), "the planned end was held")
+			}
+			s.requireSameStateElsewhere()
+		})
+	})
+}

@@ -1,0 +1,96 @@
+package warnings
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/hoistflags/hoist/fsm"
+	"github.com/hoistflags/hoist/fsm/model"
+	"github.com/hoistflags/hoist/transport/internal/problem"
+)
+
+// This file names the plans that a stop holds, and those that stay held when it ends.
+
+// AfterHolds is fsm.State.AfterHolds with a time limit. If that does not succeed in time, it returns the given state, and false.
+func AfterHolds(ctx context.Context, state *fsm.State, scope model.Scope, limit time.Duration) (_ *fsm.State, isComplete bool) {
+	if env, exists := state.Environment(scope.Tenant, scope.Environment); !exists || !env.HasPendingStops() {
+		return state, true
+	}
+	ctx, cancel := context.WithTimeout(ctx, limit)
+	defer cancel()
+	results := make(chan *fsm.State, 1)
+	go func() {
+		if after, err := state.AfterHolds(scope); err == nil { // the leader logs the error
+			results <- after
+		}
+	}()
+	select {
+	case after := <-results:
+		return after, true
+	case <-ctx.Done():
+		return state, false
+	}
+}
+
+// PredictHolds adds to After the holds that the leader is about to store, so that the effect and the warnings do not depend on its timing.
+func (w *Write) PredictHolds(ctx context.Context) {
+	limit := EffectWait
+	if w.IsUrgent {
+		limit = UrgentEffectWait
+	}
+	after, isComplete := AfterHolds(ctx, w.After, model.Scope{Tenant: w.Target.Tenant, Environment: w.Target.Environment}, limit)
+	w.simulatedRevision, w.After, w.lacksHolds = w.After.Index(), after, !isComplete
+}
+
+// liftedFlags returns the flags that some commands unkill or enable.
+func liftedFlags(commands []fsm.Command) (keys []string) {
+	for _, c := range commands {
+		if c.Verb() == (fsm.Unkill{}).Verb() || c.Verb() == (fsm.SetEnabled{Enabled: true}).Verb() {
+			keys = append(keys, fsm.TargetOf(c).Key)
+		}
+	}
+	return keys
+}
+
+// heldWarnings names the plans that a write holds, and the held plans of the flags whose kill or disable it ends.
+func (*Checker) heldWarnings(_ context.Context, w *Write) (warnings problem.List) {
+	const maxNamed = 10
+	env, ok := w.readableEnvironment()
+	if !ok || !w.Receipt.GetChanged() || !w.changesOnlyItems && w.Launch == nil && len(w.schedules.lifted) == 0 {
+		return nil
+	}
+	if w.lacksHolds {
+		return problem.List{problem.New(problem.PartialData, "the plans of its flags are being checked, and none of them runs until then").
+			WithCommand("to see which are held", "hoist flag schedule list --status held")}
+	}
+	for _, plan := range w.After.HeldPlans(env) {
+		if plan.Hold.Stop == w.revision() {
+			warnings = append(warnings, heldWarning(env, plan, "is held"))
+		} else if slices.ContainsFunc(plan.Flags, func(key string) bool { return slices.Contains(w.schedules.lifted, key) }) {
+			warnings = append(warnings, heldWarning(env, plan, "stays held"))
+		}
+	}
+	return warnings.Limit(maxNamed, "%d more plans are held; hoist flag schedule list --status held lists them")
+}
+
+func heldWarning(env *fsm.Environment, plan fsm.HeldPlan, state string) problem.Problem {
+	name, kind, command := plan.Kind+" "+plan.ID, model.ObjectChange, "hoist flag schedule resume "+plan.ID
+	switch plan.Kind {
+	case "request":
+		name = fmt.Sprintf("request %q", plan.Title)
+	case "rollout":
+		kind = model.ObjectRollout
+	case "schedule":
+		name, kind, command = name+" of flag "+plan.Flags[0], objectSchedule, command+ChangeOptionIn(env)
+	}
+	text := name + " " + state
+	if plan.Hold.DueAt != 0 {
+		text += ", with its step at " + problem.TimeText(plan.Hold.DueAt)
+	}
+	if len(plan.Hold.Kills) > 0 {
+		text += "; its kills still run"
+	}
+	return problem.New(problem.Held, "%s", text).About(kind, plan.ID).WithTime(plan.Hold.DueAt).WithCommand("to resume it", command)
+}

@@ -1,1 +1,1 @@
-import"./chunk-YRFWRFPL.js";
+import"./chunk-7H4AAMWN.js";

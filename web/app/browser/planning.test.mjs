@@ -175,16 +175,16 @@ test("draft: a date schedules it, and the unkill dialog says which planned chang
   await hoist.call("FlagService/Kill", { environment: "dev", key: "trial" });
   await button(page, "Unkill").click();
   const planned = page.getByRole("dialog").getByRole("list", { name: "Planned changes" }).getByRole("listitem");
-  await planned.getByText("suspended by a kill").waitFor();
-  const [request, suspended] = await planned.allInnerTexts();
-  assert.match(request, /^5 January 2040, 09:00 CET\s+Will run\s+Release trial to initech/);
-  assert.match(suspended, /^1 February 2040, 09:00 CET\s+Will not run: suspended by a kill\s+The default serves on/);
+  await planned.getByText("Will not run: held").nth(1).waitFor();
+  const [request, scheduled] = await planned.allInnerTexts();
+  assert.match(request, /^5 January 2040, 09:00 CET\s+Will not run: held\s+Release trial to initech/);
+  assert.match(scheduled, /^1 February 2040, 09:00 CET\s+Will not run: held\s+The default serves on/);
   await assertAccessible(page);
   await button(page.getByRole("dialog"), "Unkill").click();
-  await page.getByRole("region", { name: "Timeline" }).getByText("Will not run: suspended by a kill").waitFor();
+  await page.getByRole("region", { name: "Timeline" }).getByText("Will not run: held").nth(1).waitFor();
 
   await page.goto(`${hoist.url}/ui/?env=dev`);
-  await page.getByRole("row", { name: /trial.*1 February 2040.*Will not run/ }).waitFor();
+  await page.getByRole("row", { name: /trial.*5 January 2040.*Will not run/ }).waitFor();
   await page.goto(`${hoist.url}/ui/?env=dev&at=reviews`);
   await page.getByRole("table", { name: "Waiting for you" }).getByText("Schedule of trial").waitFor();
 });
@@ -265,8 +265,8 @@ test("production: a missing flag offers its promotion, and only a copy made ther
   assert.equal(await production.isChecked(), false);
 });
 
-test("schedules: a suspended one waits for those who can resume it", async (t) => {
-  await hoist.call("FlagService/Put", { flag: flag("fresh", { default: { variant: "off" } }) });
+test("schedules: a held one waits for those who can resume it", async (t) => {
+  await hoist.call("FlagService/Put", { flag: flag("fresh", { default: { variant: "on" } }) });
   const { secret } = await hoist.call("TokenService/Create", { kind: "adm", role: "editor", owner: "ann" });
   const page = await open(t, "flag=fresh", secret);
   await hoist.call("ScheduleService/Create", {

@@ -79,13 +79,13 @@ export const waitingRollouts = computed(() =>
   [...rollouts.value.values()].flat().filter(canContinue).concat(openRollbacks.value.filter(canRetry)),
 );
 
-/** The schedules that a kill has suspended, and that the caller can resume. createdBy may be an approver instead of the author. */
+/** The schedules that a stop holds, and that the caller can resume. createdBy may be an approver instead of the author. */
 export const waitingSchedules = computed(() =>
   [...schedules.value.values()]
     .flat()
     .filter(
       ({ status, environment = "", flag = "" }) =>
-        status === "suspended" && !whyNotAllowed("schedule.resume", environment, flags.value.get(environment)?.get(flag)?.flag),
+        status === "held" && !whyNotAllowed("schedule.resume", environment, flags.value.get(environment)?.get(flag)?.flag),
     ),
 );
 

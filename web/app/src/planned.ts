@@ -21,6 +21,8 @@ export interface PlannedChange {
   target?: string;
   /** Why it will not happen as things stand, or undefined if it will. */
   obstacle?: string;
+  /** The stop that holds it. */
+  heldBy?: string;
   /** Why it will do less than its author was shown. */
   notice?: string;
 }
@@ -37,7 +39,7 @@ export function describeSchedule(s: ScheduleJson, flag?: FlagJson, quote = ""): 
     case "REMOVE_TARGET":
       return `The target ${value} ends`;
     case "SET_PERCENTAGE":
-      return `${who} ${value} to ${percent(Number(s.targetPercentage ?? 0))}`;
+      return `${who} ${value} to ${percent(Number((s.laterLevels?.[0] ?? { percentage: s.targetPercentage }).percentage ?? 0))}`;
     default:
       return `${who} ${value}`;
   }
@@ -45,7 +47,7 @@ export function describeSchedule(s: ScheduleJson, flag?: FlagJson, quote = ""): 
 
 export const notApproved = "not approved";
 
-const scheduleObstacles: Record<string, string> = { paused: "paused", suspended: "suspended by a kill" };
+const scheduleObstacles: Record<string, string> = { paused: "paused", held: "held" };
 
 const dayNames = ["Monday", "Tuesday", "Wednesday", "Thursday", "Friday", "Saturday", "Sunday"];
 
@@ -88,17 +90,18 @@ function groupSchedules(schedules: ScheduleJson[]): ScheduleJson[][] {
 
 function plannedSchedules(schedules: ScheduleJson[], flag: FlagJson | undefined): PlannedChange {
   const obstacle = schedules.map((s) => scheduleObstacles[s.status ?? ""] ?? (s.blocker && "blocked")).find(Boolean);
-  const { status, cron, start, end, next, action, targetValue } = schedules.at(-1) ?? {};
+  const { status, cron, start, end, next, action, targetValue, hold } = schedules.at(-1) ?? {};
   const starts = schedules.every(isReturn) ? schedules : schedules.filter((s) => !isReturn(s)).reverse();
   const actions = listNames(starts.map((s, i) => describeSchedule(s, flag, "`").replace(/^T/, i > 0 ? "t" : "T")));
   const period = [describeRecurrence(schedules), end && `until ${formatInstant(end)}`].filter(Boolean);
   return {
     causes: schedules.map((s) => `schedule/${s.id}`),
-    at: next ?? (obstacle && !cron ? start : undefined),
+    at: hold?.due ?? next ?? (obstacle && !cron ? start : undefined),
     what: end && (cron ? next === end : status === "active") ? `End of “${actions}”` : [actions, ...period].join(", "),
     schedules,
     target: action === "REMOVE_TARGET" ? (targetValue as string) : undefined,
     obstacle,
+    heldBy: schedules.find((s) => s.hold)?.hold?.reason,
     notice: schedules.find((s) => s.notice)?.notice,
   };
 }
@@ -110,10 +113,11 @@ function plannedRequest(c: ChangeJson): PlannedChange[] {
     at: c.scheduledAt ?? c.startAt,
     what: (c.title ?? "").replaceAll("`", "'"),
     review: c.id,
-    obstacle: isBlocked(c) ? "blocked" : isScheduled ? undefined : notApproved,
+    heldBy: c.hold?.reason,
+    obstacle: c.hold ? "held" : isBlocked(c) ? "blocked" : isScheduled ? undefined : notApproved,
     notice: c.notice,
   };
-  return isScheduled || startsLater(c) ? [change] : [];
+  return isScheduled || c.hold || startsLater(c) ? [change] : [];
 }
 
 /** plannedChanges returns the planned changes among the schedules and the open requests of one flag, the earliest first. */

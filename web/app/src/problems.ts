@@ -59,6 +59,7 @@ export const asSentence = (message: string): string =>
 /** The headings of the warnings whose message does not stand alone, by code. */
 const headings: Record<string, string | undefined> = {
   "approvals-cleared": "Approvals cleared",
+  held: "Held",
   "not-measured": "Not measured",
   "too-few-approvers": "Too few approvers",
 };

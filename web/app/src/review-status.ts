@@ -44,6 +44,9 @@ export const needsApproval = (c: ChangeJson): boolean =>
   (missingApprovals(c) > 0 || Boolean(c.needsOperator) || (c.status !== "SCHEDULED" && !allows(c, "apply")));
 
 export function reviewStatus(c: ChangeJson): string {
+  if (c.hold) {
+    return "Held";
+  }
   if (isBlocked(c)) {
     return "Cannot be applied";
   }
@@ -147,6 +150,7 @@ export function promotionAsChange(p: PromotionJson): ChangeJson {
     createdAt,
     blockers,
     notice: p.notice,
+    hold: p.hold,
     allowed,
     approvals,
     requiredApprovals,

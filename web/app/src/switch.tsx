@@ -12,7 +12,7 @@ import { asSentence, describeWarning, warningsOf } from "./problems";
 import { actionLabel, riskOf } from "./risk";
 import { namingFlags, WriteEffect } from "./screens/effect";
 import { useTimeline } from "./screens/timeline";
-import { cacheFlag, flags, schedulesOf, staleSeconds } from "./store";
+import { cacheFlag, flags, staleSeconds } from "./store";
 import { dryRun, isProtected, reportWrite, write } from "./write";
 import { missingRole } from "./permissions";
 import { ActionButton } from "./parts/act";
@@ -50,16 +50,13 @@ export function KilledBy({ kill: { by, at, reason } }: { kill: NonNullable<FlagS
   );
 }
 
-/** DuringKill lists the planned changes that a kill does not cancel. Its effect names those that it blocks. */
+/** DuringKill lists the planned changes of the flags that are about to be killed. */
 function DuringKill({ env, keys }: { env: string; keys: string[] }) {
-  const requests = keys.flatMap((key) => plannedChangesOf(env, key)).filter((change) => change.review && !change.obstacle);
-  return requests.length === 0 ? null : (
+  const changes = keys.flatMap((key) => plannedChangesOf(env, key)).filter((change) => !change.obstacle && !change.target);
+  return changes.length === 0 ? null : (
     <>
-      <p class="small">
-        These requests stay scheduled. An edit still applies, and users get its result after the unkill. A rollout cannot start during the
-        kill.
-      </p>
-      <PlannedList changes={requests} withOutlook={false} />
+      <p class="small">The kill holds each of these plans that would give the feature to more users, until someone resumes it.</p>
+      <PlannedList changes={changes} withOutlook={false} />
     </>
   );
 }
@@ -114,7 +111,7 @@ export function kill(env: string, keys: string[], { skipped, done }: BulkOptions
     get text() {
       return staleSeconds.value
         ? "This server cannot reach enough other servers, so the kill may fail."
-        : `This takes effect in ${env} immediately, and needs no approval. It aborts ${keys.length > 1 ? "each" : "the"} flag's rollouts and stops its schedules.`;
+        : `This takes effect in ${env} immediately, and needs no approval. It aborts ${keys.length > 1 ? "each" : "the"} flag's rollouts and holds its planned raises.`;
     },
     more: () => (
       <>
@@ -156,7 +153,7 @@ function PlannedAfterUnkill({ env, state }: { env: string; state: FlagStateJson 
 
 /** AfterUnkill shows how users will not return to what they had: an edit during the kill, and the fate of each planned change. */
 export function AfterUnkill({ env, flag }: { env: string; flag: string }) {
-  const isSuspended = schedulesOf(env, flag).some((s) => s.status === "suspended" || s.status === "paused");
+  const hasHeldPlan = plannedChangesOf(env, flag).some((change) => change.heldBy);
   const state = flags.value.get(env)?.get(flag);
   const edited = editedDuringKill(env, flag);
   const risk = riskOf({ status: "off" }, edited?.flag ?? {});
@@ -172,7 +169,7 @@ export function AfterUnkill({ env, flag }: { env: string; flag: string }) {
       )}
       {state && <PlannedAfterUnkill env={env} state={state} />}
       <p class="small muted">
-        A rollout that the kill aborted does not restart.{isSuspended && " To run a stopped schedule, resume it in the flag's timeline."}
+        A rollout that the kill aborted does not restart.{hasHeldPlan && " To run a held plan, resume it in the flag's timeline."}
       </p>
     </>
   );

@@ -7,7 +7,7 @@ import { hasOtherApprover } from "../src/review-status";
 test("plannedChanges gives schedules and requests one form, and says which will not run", () => {
   const day = (n: number) => `2099-01-0${n}T09:00:00Z`;
   const schedules = [
-    { id: "s1", action: "ENABLE", status: "suspended", start: day(4) },
+    { id: "s1", action: "ENABLE", status: "held", start: day(4) },
     { id: "s2", action: "REMOVE_TARGET", targetValue: "acme", status: "waiting", start: day(5), next: day(5) },
     { id: "s3", action: "DISABLE", status: "active", start: day(1) },
   ];
@@ -23,7 +23,7 @@ test("plannedChanges gives schedules and requests one form, and says which will 
       ["Conflicting", "blocked"],
       ["Proposed", "not approved"],
       ["Launch", undefined],
-      ["Targeting is on", "suspended by a kill"],
+      ["Targeting is on", "held"],
       ["The target `acme` ends", undefined],
       ["Targeting is off", undefined],
     ],

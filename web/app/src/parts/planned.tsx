@@ -12,15 +12,22 @@ export const plannedChangesOf = (env: string, key: string): PlannedChange[] =>
     reviews.value.filter((c) => c.environment === env && c.writtenFlags?.includes(key)),
   );
 
-const outlook = ({ obstacle, notice }: PlannedChange) =>
-  obstacle === notApproved ? "Waiting for approval" : obstacle ? `Will not run: ${obstacle}` : notice ? `Weakened: ${notice}` : "Will run";
+function outlook({ obstacle, heldBy, notice }: PlannedChange): string {
+  if (heldBy) {
+    return `Held, because ${heldBy}`;
+  }
+  if (obstacle) {
+    return obstacle === notApproved ? "Waiting for approval" : `Will not run: ${obstacle}`;
+  }
+  return notice ? `Weakened: ${notice}` : "Will run";
+}
 
 export const needsAttention = (change: PlannedChange) => Boolean(change.obstacle || change.notice);
 
 /** Outlook reports whether a planned change will happen as planned. */
 export const Outlook = ({ of }: { of: PlannedChange }) => (
-  <span class={needsAttention(of) ? "badge wait" : "badge"} title={of.notice}>
-    {of.notice && !of.obstacle ? "Weakened" : outlook(of)}
+  <span class={needsAttention(of) ? "badge wait" : "badge"} title={of.heldBy ? outlook(of) : of.notice}>
+    {of.heldBy ? "Held" : of.notice && !of.obstacle ? "Weakened" : outlook(of)}
   </span>
 );
 

@@ -23,10 +23,10 @@ const wording = {
 
 type ScheduleMethod = keyof typeof wording;
 
-export function confirmScheduleAction(method: ScheduleMethod, { env, flag }: FlagEditor, { what, schedules = [] }: PlannedChange): void {
+export function confirmScheduleAction(method: ScheduleMethod, { env, flag }: FlagEditor, { what, review, schedules = [] }: PlannedChange): void {
   const isRunning = method === "Delete" && schedules.some((s) => s.status === "active");
   const { verb, done } = isRunning ? { verb: "End", done: "The change has ended." } : wording[method];
-  const request = { environment: env, ids: schedules.map((s) => s.id ?? "") };
+  const request = { environment: env, ids: review ? [review] : schedules.map((s) => s.id ?? "") };
   const preview = () => dryRun(`ScheduleService/${method}`, request);
   openDialog({
     title: `${verb} this planned change of ${flag.key}?`,
@@ -40,7 +40,8 @@ export function confirmScheduleAction(method: ScheduleMethod, { env, flag }: Fla
     dismiss: "Back",
     act: async () => {
       const written = await write(`ScheduleService/${method}`, request, `${verb} a planned change of ${flag.key}`);
-      reportWrite(written.receipt, done);
+      reportWrite(written.receipt, written.plannedWrite?.status === "not scheduled" ? "It waits for approval." : done);
+      reloadReviews();
     },
   });
 }
@@ -73,16 +74,21 @@ function actionsOf(editor: FlagEditor, change: PlannedChange): (Action | false |
   const { review, target, schedules = [] } = change;
   if (review) {
     return [
+      change.heldBy ? ["Resume", "change.edit", () => confirmScheduleAction("Resume", editor, change)] : undefined,
       ["Edit", "change.edit", () => onDemand(() => editRequest(review))],
       ["Cancel", "change.cancel", () => onDemand(() => cancelRequest(review))],
     ];
   }
-  const isStopped = schedules.some((s) => s.status === "paused" || s.status === "suspended");
+  const isStopped = schedules.some((s) => s.status === "paused" || s.status === "held");
   if (target && !isStopped) {
     return [
       ["Edit", "flag.put", () => editEnd(editor, [target], target)],
       ["Remove end date", "flag.put", () => setEnd(editor, target, undefined)],
     ];
+  }
+  // The flag files own their ramps.
+  if (!isStopped && schedules.some((s) => s.id?.includes(":"))) {
+    return [["Pause", "schedule.pause", () => confirmScheduleAction("Pause", editor, change)]];
   }
   const draft = !isStopped && draftOfSchedules(state.flag ?? {}, schedules);
   const replaces = schedules.map((s) => s.id ?? "");

@@ -109,6 +109,8 @@ const activities: Record<string, string> = {
   cancel: "cancelled it",
   rollback: "requested a revert",
   "reset-approvals": "reset its approvals",
+  hold: "held it",
+  remind: "reported that it is still held",
   block: "blocked it",
   weaken: "found it weakened",
 };
@@ -200,7 +202,7 @@ function itemRisk(env: string, item: ChangedItemJson, items: ChangedItemJson[]):
 function ReviewDetails({ change, promotion, reload }: { change: ChangeJson; promotion?: PromotionJson; reload: () => void }) {
   // The screen follows edits by the author. An approver must notice that before approving the new diff.
   const [readHash, setReadHash] = useState(change.diffHash);
-  const lastEdit = change.events?.filter((e) => ["edit", "validate", "schedule", "reset-approvals"].includes(e.move ?? "")).at(-1);
+  const lastEdit = change.events?.filter((e) => ["edit", "validate", "schedule", "reset-approvals", "hold"].includes(e.move ?? "")).at(-1);
   const isOwnEdit = lastEdit?.move === "edit" && samePerson(lastEdit.actor, self.value?.actor);
   const edited = Boolean(readHash) && readHash !== change.diffHash && allows(change, "cancel") && !isOwnEdit;
   const revalidation = lastRevalidation(change);

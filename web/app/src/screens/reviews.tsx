@@ -107,7 +107,7 @@ const scheduleRow = (s: ScheduleJson): Row => ({
   env: s.environment,
   author: s.createdBy,
   at: s.start,
-  status: <span class="badge wait">Suspended by a kill</span>,
+  status: <span class="badge wait">Held</span>,
 });
 
 const guardRow = (g: GuardJson): Row => ({

@@ -63,6 +63,7 @@ function TimelineEntry({ editor, entry, isComplete }: { editor: FlagEditor; entr
         )}
         {plan && (plan.notice || (plan.obstacle && !(result && plan.review))) && <Outlook of={plan} />}
       </p>
+      {plan?.heldBy && <p class="small">It is held, because {plan.heldBy}.</p>}
       {serves && !(plan && serves.length > maxSentenceLength) && (
         <p>
           <CodeText text={serves} />

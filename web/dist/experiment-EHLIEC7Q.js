@@ -1,1 +1,0 @@
-import{b as o,c as r}from"./chunk-XTHOE4NY.js";import"./chunk-BY25IZK7.js";import"./chunk-MY4WCW5L.js";import"./chunk-2ADDNLFJ.js";import"./chunk-EB7ZLALY.js";import"./chunk-4OUO66K6.js";import"./chunk-JXONFKNB.js";import"./chunk-UQVJ3SMB.js";import"./chunk-37Q2P2MA.js";import"./chunk-YRFWRFPL.js";export{r as Experiment,o as State};

@@ -1,0 +1,1 @@
+import{Ib as o}from"./chunk-IBHWRECS.js";import"./chunk-7H4AAMWN.js";export{o as Flag};

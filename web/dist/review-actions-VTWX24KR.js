@@ -1,1 +1,0 @@
-import{a as o,b as r}from"./chunk-YV2QFPEV.js";import"./chunk-I6LUEL7R.js";import"./chunk-4OUO66K6.js";import"./chunk-NJ32OVHE.js";import"./chunk-E4UDZHQN.js";import"./chunk-JXONFKNB.js";import"./chunk-UQVJ3SMB.js";import"./chunk-37Q2P2MA.js";import"./chunk-YRFWRFPL.js";export{r as ReviewActions,o as confirmCancel};

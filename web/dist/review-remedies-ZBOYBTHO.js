@@ -1,1 +1,0 @@
-import{a as o,b as r,c as m}from"./chunk-NJ32OVHE.js";import"./chunk-E4UDZHQN.js";import"./chunk-JXONFKNB.js";import"./chunk-UQVJ3SMB.js";import"./chunk-37Q2P2MA.js";import"./chunk-YRFWRFPL.js";export{o as editActions,r as editAlternative,m as unblockActions};

@@ -201,7 +201,10 @@ func (d scheduleDraft) hold(t *itemEdit, held verdict.HeldSchedule, by verdict.H
 func (d scheduleDraft) remindOfHolds() {
 	var flags []string
 	pmap.All(d.before.overrides, func(flag string, list []model.Override, _ uint64) bool {
-		if slices.ContainsFunc(list, func(x model.Override) bool { return x.Schedule != nil && x.Progress.Hold.NeedsReminder(d.state.now) }) {
+		if slices.ContainsFunc(
+			list,
+			func(x model.Override) bool { return x.Schedule != nil && x.Progress.Hold.NeedsReminder(d.state.now) },
+		) {
 			flags = append(flags, flag)
 		}
 		return true

@@ -113,7 +113,10 @@ func (p *flagPlan) precedes(stop possibleStop, before FlagState) bool {
 	if stop.KilledAt != 0 {
 		return p.request != nil && p.request.Created < stop.KilledAt
 	}
-	return p.request != nil || stop.Kind == stopRevert && p.override.Schedule != nil || slices.ContainsFunc(before.Overrides, func(x model.Override) bool {
+	if p.request != nil || stop.Kind == stopRevert && p.override.Schedule != nil {
+		return true
+	}
+	return slices.ContainsFunc(before.Overrides, func(x model.Override) bool {
 		return x.Owner == p.override.Owner && (x.Schedule == nil || x.Schedule.Equal(p.override.Schedule))
 	})
 }
@@ -145,7 +148,10 @@ func (s *State) evaluateStop(e *Environment, flag string, stop possibleStop, w *
 		if len(heldSteps[p]) == 0 && !p.isInterrupted(before, after) {
 			continue
 		}
-		p.isHeld, p.steps = true, slices.DeleteFunc(slices.Clone(p.steps), func(step int) bool { return slices.Contains(heldSteps[p], step) })
+		p.isHeld, p.steps = true, slices.DeleteFunc(
+			slices.Clone(p.steps),
+			func(step int) bool { return slices.Contains(heldSteps[p], step) },
+		)
 		switch {
 		case p.request != nil:
 			h.Requests = append(h.Requests, p.request.ID)

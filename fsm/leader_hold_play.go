@@ -48,7 +48,10 @@ func (s *State) newStopPlay(flag string, stop possibleStop, w *WriteEffect) (_ *
 	} else {
 		p.taken = slices.Concat(p.taken, p.lostVariants())
 	}
-	p.taken = slices.DeleteFunc(slices.Clone(p.taken), func(variant string) bool { return variant == "" || flagrule.HasOffValue(is, variant) })
+	p.taken = slices.DeleteFunc(
+		slices.Clone(p.taken),
+		func(variant string) bool { return variant == "" || flagrule.HasOffValue(is, variant) },
+	)
 	if len(p.taken) == 0 && !p.takesValues {
 		return p, true
 	}
@@ -84,7 +87,10 @@ func (v *EnvironmentView) hasHistoryOf(flag string) bool {
 
 // lostVariants returns the variants that the write has taken from any user who is not listed by key. Earlier kills are ignored.
 func (p *stopPlay) lostVariants() (variants []string) {
-	before := servedDefinitions{p.write.Before, func(_ string, s FlagState) *evaluator.Flag { return s.withoutTargets().apartFromKills(true) }}
+	before := servedDefinitions{
+		p.write.Before,
+		func(_ string, s FlagState) *evaluator.Flag { return s.withoutTargets().apartFromKills(true) },
+	}
 	after := servedDefinitions{p.write.After, func(key string, s FlagState) *evaluator.Flag {
 		if model.Killed(s.Overrides) && !model.Killed(p.write.Before.Flag(key).Overrides) {
 			return model.Effective(s.Definition, s.Overrides)
@@ -284,7 +290,10 @@ func (p *stopPlay) gives(from, to FlagState) bool {
 		}
 		// The quick comparison also spares the reductions of a flag that is too complex for exact moves.
 		if !flagrule.OnlyMovesUsersOff(StateVersion, serve(p.flag, from), serve(p.flag, to), nil) &&
-			slices.ContainsFunc(exposure.Moves(with(from), with(to), p.flag), func(m exposure.Move) bool { return slices.Contains(p.taken, m.To) }) {
+			slices.ContainsFunc(
+				exposure.Moves(with(from), with(to), p.flag),
+				func(m exposure.Move) bool { return slices.Contains(p.taken, m.To) },
+			) {
 			return true
 		}
 	}
@@ -307,7 +316,8 @@ func (p *stopPlay) switchedBack(key string, s FlagState) *evaluator.Flag {
 		is := func(disabled bool) func(evaluator.Rule) bool {
 			return func(r evaluator.Rule) bool { return r.ID == id && r.Disabled == disabled }
 		}
-		return slices.ContainsFunc(before.Definition.Rules, is(false)) && slices.ContainsFunc(p.write.After.Flag(key).Definition.Rules, is(true))
+		return slices.ContainsFunc(before.Definition.Rules, is(false)) &&
+			slices.ContainsFunc(p.write.After.Flag(key).Definition.Rules, is(true))
 	}
 	f.Rules = slices.DeleteFunc(slices.Clone(f.Rules), func(r evaluator.Rule) bool {
 		hasID := func(other evaluator.Rule) bool { return other.ID == r.ID }
@@ -326,6 +336,9 @@ func changesValues(a, b *evaluator.Flag) bool {
 		return !sameEncoding(a.Value, b.Value)
 	}
 	return slices.ContainsFunc(a.Variants, func(was evaluator.Variant) bool {
-		return slices.ContainsFunc(b.Variants, func(is evaluator.Variant) bool { return is.Key == was.Key && !sameEncoding(is.Value, was.Value) })
+		return slices.ContainsFunc(
+			b.Variants,
+			func(is evaluator.Variant) bool { return is.Key == was.Key && !sameEncoding(is.Value, was.Value) },
+		)
 	})
 }

@@ -78,7 +78,8 @@ func definitionUnderCuts(put PutFlag, stored *evaluator.Flag, overrides []model.
 			continue
 		}
 		variant := x.Schedule.Variant
-		if x.Schedule.Declared() || isEmergency && flagrule.WeightsOf(*model.ServeAt(f, target))[variant] >= flagrule.WeightsOf(*own)[variant] {
+		if x.Schedule.Declared() ||
+			isEmergency && flagrule.WeightsOf(*model.ServeAt(f, target))[variant] >= flagrule.WeightsOf(*own)[variant] {
 			f = model.WithServe(f, target, *own)
 		}
 	}

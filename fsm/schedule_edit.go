@@ -283,6 +283,9 @@ func (d scheduleDraft) setPaused(c SwitchSchedule) error {
 	if err != nil {
 		return err
 	}
+	if err := d.checkCanResume(c, c.Flag); c.Running && err != nil {
+		return err
+	}
 	x := t.overrides[at]
 	p := *x.Progress
 	switch {

@@ -141,7 +141,10 @@ func (d *draft) planFinder() func(flag string) bool {
 	return func(flag string) bool {
 		node := nodeName(model.ObjectFlag, flag)
 		return slices.ContainsFunc(e.Overrides(flag), isEarlierPlan) || hasUnindexedPlan() ||
-			slices.ContainsFunc(e.changesConcerning(node), func(c *Change) bool { return c.mayBeHeld() && hasNode(c.Footprint.Writes, node) })
+			slices.ContainsFunc(
+				e.changesConcerning(node),
+				func(c *Change) bool { return c.mayBeHeld() && hasNode(c.Footprint.Writes, node) },
+			)
 	}
 }
 
@@ -159,7 +162,8 @@ func (e *Environment) isPlan(x model.Override) bool {
 func (c *Change) mayBeHeld() bool { return c.isPlanned() && !onlySwitchesOff(c.Commands()) }
 
 func onlySwitchesOff(commands []Command) bool {
-	return len(commands) > 0 && !slices.ContainsFunc(commands, func(c Command) bool { return c.Verb() != verbKill && c.Verb() != verbDisable })
+	return len(commands) > 0 &&
+		!slices.ContainsFunc(commands, func(c Command) bool { return c.Verb() != verbKill && c.Verb() != verbDisable })
 }
 
 // stopKind returns how an item edit may have taken a feature away, or "" if it cannot have.
@@ -271,7 +275,16 @@ func stopsRollout(action model.RolloutAction) bool {
 	return action == model.RolloutActionPause || action == model.RolloutActionAbort || action == model.RolloutActionRollback
 }
 
-// checkNoPendingStops rejects the step or the resume of a schedule or a rollout while its flag has a possible stop. A scheduled disable does
+// checkCanResume rejects a resume while its flag has a possible stop, whose hold the resume must lift. It precedes the check of the plan's
+// status, which does not show that hold yet.
+func (d *draft) checkCanResume(c Command, flag string) error {
+	if d.inFork || d.appliedChange != nil || len(d.before.stopsOf(flag)) == 0 {
+		return nil
+	}
+	return pendingStopsError(c)
+}
+
+// checkNoPendingStops rejects the step of a schedule or a rollout while its flag has a possible stop. A scheduled disable does
 // not wait.
 func (d *draft) checkNoPendingStops(c Command) error {
 	if !d.before.HasPendingStops() || d.inFork || !d.isPlannedStep(c) {
@@ -299,7 +312,8 @@ func (ct *changeTransition) checkNoPendingStops() error {
 	e, c := ct.draft.before, ct.change
 	advances := []ChangeAction{ChangeActionEdit, ChangeActionValidate, ChangeActionApprove, ChangeActionSchedule, ChangeActionApply,
 		ChangeActionDue, ChangeActionRecheck}
-	if !e.HasPendingStops() || ct.draft.inFork || c.Kind == ChangeReview || !slices.Contains(advances, ct.action) ||
+	action, _ := ct.command.(TransitionChange)
+	if !e.HasPendingStops() || ct.draft.inFork || c.Kind == ChangeReview || !slices.Contains(advances, ct.action) && !action.Resumes ||
 		onlySwitchesOff(c.Commands()) {
 		return nil
 	}

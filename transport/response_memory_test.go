@@ -96,7 +96,8 @@ func TestServer_LargeResponsesWaitForMemory(t *testing.T) {
 func TestServer_KillsDoNotWaitForResponseMemory(t *testing.T) {
 	withFleetServingCheckout(t, func(t *testing.T, f *fleet) {
 		memory := f.startServerWithMemoryLimit()
-		watch, err := hoistv1connect.NewEvaluationServiceClient(f.network.httpClient, "http://a").Watch(t.Context(), &hoistv1.WatchRequest{})
+		watch, err := hoistv1connect.NewEvaluationServiceClient(f.network.httpClient, "http://a").
+			Watch(t.Context(), &hoistv1.WatchRequest{})
 		require.NoError(t, err)
 		defer watch.Close()
 		require.True(t, watch.Receive())

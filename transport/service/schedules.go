@@ -75,8 +75,13 @@ func (s scheduleService) List(ctx context.Context, r *hoistv1.ListSchedulesReque
 	if err != nil {
 		return nil, err
 	}
+	held, err := state.AfterHolds(model.Scope{Tenant: env.Tenant(), Environment: env.Key()})
+	if err != nil {
+		return nil, err
+	}
+	env, _ = held.Environment(env.Tenant(), env.Key())
 	found, err := operations.ListSchedules(env, r.GetFlag(), r.GetStatus())
-	planned := operations.ListPlannedWrites(state, env, r.GetFlag(), r.GetStatus())
+	planned := operations.ListPlannedWrites(held, env, r.GetFlag(), r.GetStatus())
 	return &hoistv1.ListSchedulesResponse{Schedules: found, PlannedWrites: planned, Position: s.position(state)}, err
 }
 

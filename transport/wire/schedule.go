@@ -33,7 +33,10 @@ func EncodeSchedule(environment string, x model.Override) *hoistv1.Schedule {
 		m.Action, m.Start = string(model.ActionPercentage), parseInstant(s.Levels[max(x.Progress.Reached-1, 0)].At)
 		m.TargetPercentage = float64(s.Levels[max(x.Progress.Reached-1, 0)].Weight) / 1000
 		for _, level := range s.Levels[x.Progress.Reached:] {
-			m.LaterLevels = append(m.LaterLevels, &hoistv1.ScheduleLevel{At: parseInstant(level.At), Percentage: float64(level.Weight) / 1000})
+			m.LaterLevels = append(
+				m.LaterLevels,
+				&hoistv1.ScheduleLevel{At: parseInstant(level.At), Percentage: float64(level.Weight) / 1000},
+			)
 		}
 	}
 	if m.Hold = EncodeHold(fsm.ScheduleHold(x)); m.GetHold() != nil {

@@ -1,1 +1,1 @@
-import"./chunk-7H4AAMWN.js";
+import"./chunk-LSINYX5F.js";

@@ -25,6 +25,7 @@ type HeldSchedule struct {
 	Steps []int  `json:"steps,omitempty"` // those that still run
 }
 
-// ErrPendingStops is the cause of the rejection of an entry that must follow the verdict on a possible stop. Nothing was stored, not even under
+// ErrPendingStops is the cause of the rejection of an entry that must follow the verdict on a possible stop. Nothing was stored, not even
+// under
 // the request ID.
 var ErrPendingStops = errors.New("a possible stop has no verdict yet")

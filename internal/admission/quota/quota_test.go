@@ -208,8 +208,14 @@ func TestGate_PassesSmallAdditionsToBlockLists(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			l, flag := newLeader(t), putFlag(t, "a", true, "")
 			flag.Flag.Rules = c.rules
-			l.mustWrite(fsm.PutSegment{Scope: dev, Segment: &evaluator.Segment{Key: "list", Include: keys("", 2000)}},
-				fsm.PutSegment{Scope: dev, Segment: &evaluator.Segment{Key: "outer", Rules: []evaluator.SegmentRule{{If: blocks.If}}}}, flag)
+			l.mustWrite(
+				fsm.PutSegment{Scope: dev, Segment: &evaluator.Segment{Key: "list", Include: keys("", 2000)}},
+				fsm.PutSegment{
+					Scope:   dev,
+					Segment: &evaluator.Segment{Key: "outer", Rules: []evaluator.SegmentRule{{If: blocks.If}}},
+				},
+				flag,
+			)
 			l.fill()
 			err := l.writeAs(author, fsm.EditMembers{Scope: dev, Key: "list", Add: keys("new", c.added)})
 			require.Equal(t, c.passes, err == nil, "%v", err)

@@ -52,14 +52,22 @@ func rowsOf(l *lists, plan []effect.FlagPlan, hasStartTime bool) (changed, shown
 				off := sides[1].OffResults(f.Key)
 				difference := l.Combine(exposure.Differing, after, sides[0].TranslateFlag(f.Key).Results)
 				if stage.Final != nil {
-					difference = l.Combine(exposure.Agreeing, difference, l.Translator(stage.Final, stage.Before).TranslateFlag(f.Key).Results)
+					difference = l.Combine(
+						exposure.Agreeing,
+						difference,
+						l.Translator(stage.Final, stage.Before).TranslateFlag(f.Key).Results,
+					)
 				}
 				if endedByOthers = l.Combine(exposure.Agreeing, after, endedByOthers); stage.Prior != nil {
 					prior := l.Translator(stage.Prior, stage.After).TranslateFlag(f.Key).Results
 					endedByOthers = l.Combine(exposure.OrElse, endedByOthers, l.Combine(exposure.Differing, off, prior))
 				}
 				named := after
-				if l.Combine(exposure.Unless, difference, off) == exposure.None { // the approval of a reduction is not the approval of a launch
+				if l.Combine(
+					exposure.Unless,
+					difference,
+					off,
+				) == exposure.None { // the approval of a reduction is not the approval of a launch
 					named = off
 				}
 				parts := []exposure.Diagram{difference, l.Combine(exposure.Agreeing, after, rows)}
@@ -70,8 +78,16 @@ func rowsOf(l *lists, plan []effect.FlagPlan, hasStartTime bool) (changed, shown
 				needed := l.Combine(exposure.Unless, difference, endedByOthers)
 				for _, edit := range l.objectEdits(sides[0], sides[1], f.Key) {
 					for _, field := range edit.fields {
-						c.add(period{stage.Start, stage.End, l.Combine(exposure.Where, field, l.Combine(exposure.Where, needed, edit.users))})
-						s.add(period{stage.Start, stage.End, l.Combine(exposure.Where, field, l.Combine(exposure.Agreeing, rows, edit.result))})
+						c.add(
+							period{stage.Start, stage.End, l.Combine(exposure.Where, field, l.Combine(exposure.Where, needed, edit.users))},
+						)
+						s.add(
+							period{
+								stage.Start,
+								stage.End,
+								l.Combine(exposure.Where, field, l.Combine(exposure.Agreeing, rows, edit.result)),
+							},
+						)
 					}
 					needed = l.Combine(exposure.Unless, needed, edit.users)
 				}

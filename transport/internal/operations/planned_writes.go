@@ -99,6 +99,10 @@ func (s Schedules) resumeRequest(ctx context.Context, req Request, scope model.S
 		req.Options.ChangeTitle = "" // the request is its own approval
 	}
 	find := func(state *fsm.State) (*fsm.Environment, *fsm.Change, error) {
+		state, err := state.AfterHolds(scope)
+		if err != nil {
+			return nil, nil, err
+		}
 		env, err := source.FindEnvironment(state, scope)
 		if err != nil {
 			return nil, nil, err
@@ -160,7 +164,11 @@ func renewalOf(env *fsm.Environment, c *fsm.Change) (fsm.Command, error) {
 
 // resumingAction returns the action that brings a request or promotion as close to running as its approvals allow.
 func resumingAction(state *fsm.State, env *fsm.Environment, c *fsm.Change) fsm.TransitionChange {
-	action := fsm.TransitionChange{Scope: model.Scope{Tenant: env.Tenant(), Environment: env.Key()}, ID: c.ID, Action: fsm.ChangeActionApply}
+	action := fsm.TransitionChange{
+		Scope:  model.Scope{Tenant: env.Tenant(), Environment: env.Key()},
+		ID:     c.ID,
+		Action: fsm.ChangeActionApply,
+	}
 	switch c = state.WithRequiredApprovals(env, c); {
 	case c.Open() && c.Status != fsm.ChangeInvalid && c.ValidApprovals() < c.Required:
 		action.Action, action.Comment, action.Resumes = fsm.ChangeActionComment, "It is resumed, and waits for approval.", c.Hold != nil
@@ -176,8 +184,16 @@ func checkHoldStands(state *fsm.State, caller auth.Caller, cmd fsm.Command) erro
 	if !ok || action.Action != fsm.ChangeActionApprove {
 		return nil
 	}
-	env, c, exists := state.Change(action.Tenant, action.ID)
-	if !exists || !c.Hold.AwaitsResume() || caller.May(auth.Permission{Verb: action.Verb()}, env.Key()) != nil {
+	env, _, exists := state.Change(action.Tenant, action.ID)
+	if !exists || caller.May(auth.Permission{Verb: action.Verb()}, env.Key()) != nil {
+		return nil
+	}
+	state, err := state.AfterHolds(model.Scope{Tenant: env.Tenant(), Environment: env.Key()})
+	if err != nil {
+		return err
+	}
+	_, c, exists := state.Change(action.Tenant, action.ID)
+	if !exists || !c.Hold.AwaitsResume() {
 		return nil
 	}
 	return fsm.TargetOf(cmd).Annotate(heldError(c))

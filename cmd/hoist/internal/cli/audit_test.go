@@ -127,7 +127,11 @@ func TestSchedule_Lifecycle(t *testing.T) {
 	mustRun(t, "flag", "schedule", "resume", id)
 	mustRun(t, "flag", "set", "checkout", "--default", "on")
 	mustRun(t, "flag", "kill", "checkout")
-	hoisttest.WaitFor(t, "the hold", func() bool { return strings.Contains(mustRun(t, "flag", "schedule", "list", "--status", "held"), id) })
+	hoisttest.WaitFor(
+		t,
+		"the hold",
+		func() bool { return strings.Contains(mustRun(t, "flag", "schedule", "list", "--status", "held"), id) },
+	)
 	mustRun(t, "flag", "schedule", "delete", id)
 	require.NotContains(t, mustRun(t, "flag", "schedule", "list"), id)
 	mustRun(t, "flag", "schedule", "create", "checkout", "--percentage", "12.5%", "--cron", "0 9 * * 1-5", "--timezone", "America/New_York")

@@ -32,12 +32,8 @@ func protectForOnCall(t *testing.T) (emergency string) {
 	return " --comment INC-1 --token " + createToken(t, "on-call", "operator")
 }
 
-func awaitHeldPlan(t *testing.T) (id string) {
-	hoisttest.WaitFor(t, "the hold", func() bool {
-		id = strings.TrimSpace(mustRun(t, "flag", "schedule", "list", "--status", "held", "-o", "name"))
-		return id != ""
-	})
-	return id
+func heldPlanID(t *testing.T) string {
+	return strings.TrimSpace(mustRun(t, "flag", "schedule", "list", "--status", "held", "-o", "name"))
 }
 
 func TestOnCall_StopsTheRuleOfARamp(t *testing.T) {
@@ -63,7 +59,7 @@ func TestOnCall_StopsTheRuleOfARamp(t *testing.T) {
 
 			mustRunLine(t, stop+protectForOnCall(t))
 			require.Zero(t, served())
-			require.Equal(t, "beta:rule:pro", awaitHeldPlan(t))
+			require.Equal(t, "beta:rule:pro", heldPlanID(t))
 			mustRunLine(t, "env policy --protected=false --approvals 0")
 			mustRun(t, "apply", file)
 			require.Zero(t, served(), "the unchanged files keep the stop")
@@ -81,7 +77,18 @@ func TestOnCall_LowersARolloutThatNeededApproval(t *testing.T) {
 	mustRun(t, "rollout", "start", "-f",
 		hoisttest.WriteBetaPlanFile(t, "steps: [{setWeight: 90}, {hold: 1h}, {setWeight: 100}, {hold: 1h}]\nanalysis: none\n"))
 	before, emergency := countOf40UsersServedBetaOn(t), protectForOnCall(t)
-	mustFail(t, failure.ExitConflict, "change request", "rollout", "abort", "beta", "--to", "10", "--token", createToken(t, "ann", "operator"))
+	mustFail(
+		t,
+		failure.ExitConflict,
+		"change request",
+		"rollout",
+		"abort",
+		"beta",
+		"--to",
+		"10",
+		"--token",
+		createToken(t, "ann", "operator"),
+	)
 	mustRunLine(t, "rollout abort beta --to 10"+strings.Replace(emergency, "--comment", "--reason", 1))
 	require.Less(t, countOf40UsersServedBetaOn(t), before/2)
 	require.Contains(t, mustRunLine(t, "change list --open"), "emergency")
@@ -100,7 +107,7 @@ func TestHeldRequest_IsApprovedOnlyAfterItsResume(t *testing.T) {
 	}
 
 	require.NotContains(t, mustRunLine(t, "flag set beta --split on=5%"+emergency), "can no longer be applied")
-	require.Equal(t, id, awaitHeldPlan(t))
+	require.Equal(t, id, heldPlanID(t))
 	mustFail(t, failure.ExitConflict, "hoist flag schedule resume "+id, "change", "approve", id, "--token", approver)
 	require.False(t, isLaunched())
 

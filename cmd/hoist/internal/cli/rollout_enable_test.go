@@ -93,6 +93,7 @@ func TestRolloutStart_EnableWithOneApproval(t *testing.T) {
 			mustRun(t, "change", "apply", unkill)
 			require.Zero(t, countOf40UsersServedBetaOn(t))
 
+			mustRun(t, "flag", "schedule", "resume", id)
 			mustRun(t, "change", "approve", id, "--token", createToken(t, "bob", "approver"))
 			mustRun(t, "change", "apply", id)
 			require.Contains(t, mustRun(t, "flag", "list", "-o", "wide"), "rollout/")

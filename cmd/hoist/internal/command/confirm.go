@@ -97,7 +97,8 @@ func readReply(ctx context.Context, r io.Reader) (reply string, complete bool) {
 	}
 }
 
-// ConfirmEffect shows an operator at a terminal what a write would do, and asks. It does nothing for a script, for a dry run, or with --yes.
+// ConfirmEffect shows an operator at a terminal what a write would do, and asks. It does nothing for a script, for a dry run, or with
+// --yes.
 func ConfirmEffect[T writeResponse](
 	ctx context.Context, a *App, w *Writing, call func(context.Context, *hoistv1.WriteOptions) (T, error),
 ) error {

@@ -31,7 +31,10 @@ func TestManual_ExampleAppliesAndIsDestroyed(t *testing.T) {
 		require.NotContains(t, string(shown)+applied.output, private)
 	}
 
-	w.replaceInConfig(`resource "hoist_flag" "checkout" {`, "resource \"hoist_flag\" \"checkout\" {\nforce_destroy = true") // it was evaluated
+	w.replaceInConfig(
+		`resource "hoist_flag" "checkout" {`,
+		"resource \"hoist_flag\" \"checkout\" {\nforce_destroy = true",
+	) // it was evaluated
 	w.apply()
 	w.apply("-destroy")
 	w.tenant = "default"

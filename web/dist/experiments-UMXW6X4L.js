@@ -1,1 +1,0 @@
-import{b as o,c as r}from"./chunk-WGHK663H.js";import"./chunk-RDJ5K5X2.js";import"./chunk-CVUT3WU7.js";import"./chunk-IRQCSWQ4.js";import"./chunk-OE4LX2NO.js";import"./chunk-6JCT6JS3.js";import"./chunk-XFQ3WKYP.js";import"./chunk-WNMXZSXI.js";import"./chunk-UQVJ3SMB.js";import"./chunk-IBHWRECS.js";import"./chunk-7H4AAMWN.js";export{r as Experiments,o as useExperiments};

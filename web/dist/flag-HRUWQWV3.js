@@ -1,1 +1,0 @@
-import{Ib as o}from"./chunk-IBHWRECS.js";import"./chunk-7H4AAMWN.js";export{o as Flag};

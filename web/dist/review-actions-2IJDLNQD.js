@@ -1,1 +1,0 @@
-import{a as o,b as r}from"./chunk-UW4N5AQ6.js";import"./chunk-M5AFM6BT.js";import"./chunk-XFQ3WKYP.js";import"./chunk-FVL4UC3W.js";import"./chunk-EWSSVY3C.js";import"./chunk-WNMXZSXI.js";import"./chunk-UQVJ3SMB.js";import"./chunk-IBHWRECS.js";import"./chunk-7H4AAMWN.js";export{r as ReviewActions,o as confirmCancel};

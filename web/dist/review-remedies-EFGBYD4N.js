@@ -1,1 +1,0 @@
-import{a as o,b as r,c as m}from"./chunk-FVL4UC3W.js";import"./chunk-EWSSVY3C.js";import"./chunk-WNMXZSXI.js";import"./chunk-UQVJ3SMB.js";import"./chunk-IBHWRECS.js";import"./chunk-7H4AAMWN.js";export{o as editActions,r as editAlternative,m as unblockActions};

@@ -485,7 +485,8 @@ class Client(Getters):
             self._threads = None
             threads.stop(time.monotonic() + _CLOSE_WAIT)
             while left := [thread for thread in set(threading.enumerate()) - earlier if thread.name.startswith("hoist-")]:
-                left[0].join()
+                with suppress(RuntimeError):  # the thread is listed, but still starting
+                    left[0].join()
 
     def _resume(self) -> None:
         """Subscribe in a worker of uWSGI. The inherited flags can be days old, so wait briefly for a server."""

@@ -279,7 +279,9 @@ func describeHiddenPart(declared, served *evaluator.Flag, x model.Override) stri
 			x.Flag, x.Effect.Value.AppendJSON(nil), declared.Value.AppendJSON(nil), schedule)
 	}
 	own := model.ServeAt(declared, x.Controls)
-	if own == nil || !served.Enabled || describeServe(own) == describeServe(&x.Effect.Serve) {
+	isDisabled := func(r evaluator.Rule) bool { return r.ID == x.Schedule.Rule && r.Disabled }
+	if own == nil || !served.Enabled || slices.ContainsFunc(declared.Rules, isDisabled) ||
+		describeServe(own) == describeServe(&x.Effect.Serve) {
 		return ""
 	}
 	part := "the default"

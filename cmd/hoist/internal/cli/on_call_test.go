@@ -57,7 +57,10 @@ func TestOnCall_StopsTheRuleOfARamp(t *testing.T) {
 			before := served()
 			require.NotZero(t, before)
 
-			mustRunLine(t, stop+protectForOnCall(t))
+			output := runForOutput(t, strings.Fields(stop+protectForOnCall(t))...)
+			if name == "disabled" {
+				require.NotContains(t, output, "rule pro of flag beta serves")
+			}
 			require.Zero(t, served())
 			require.Equal(t, "beta:rule:pro", heldPlanID(t))
 			mustRunLine(t, "env policy --protected=false --approvals 0")

@@ -68,11 +68,11 @@ func noteHeldPlans(ctx context.Context, a *command.App, n *remote.Node, list *ho
 			reasons = append(reasons, reason)
 		}
 	}
-	options := a.ScopedOptions()
-	if slices.ContainsFunc(list.GetSchedules(), func(s *hoistv1.Schedule) bool { return s.GetHold() != nil }) {
-		options += command.ChangeOption(ctx, n)
-	}
 	for _, reason := range reasons[:min(len(reasons), output.MaxItems)] {
+		options := a.ScopedOptions()
+		if slices.ContainsFunc(list.GetSchedules(), func(s *hoistv1.Schedule) bool { return slices.Contains(ids[reason], s.GetId()) }) {
+			options += command.ChangeOption(ctx, n)
+		}
 		a.Notef("held, because %s; to resume: hoist flag schedule resume %s%s", reason, strings.Join(ids[reason], " "), options)
 	}
 }

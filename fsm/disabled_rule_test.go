@@ -108,9 +108,13 @@ func TestDisabledRule_CannotBeControlled(t *testing.T) {
 
 			n.putFlags(enabled)
 			n.mustApply(start)
+			if owner == "schedule" { // the disable holds it
+				n.mustApply(disable)
+				return
+			}
 			require.Regexp(t, owner+` \S+ controls rule "staff"`, n.requireRejected(model.KindConflict, disable).Error())
 			n.mustApply(fsm.Kill{Scope: dev, Key: "f"})
-			if owner == "rollout" { // the kill has aborted it, whereas it only halts the others
+			if owner == "rollout" { // the kill has aborted it, whereas it only pauses an experiment
 				n.mustApply(disable)
 			} else {
 				n.requireRejected(model.KindConflict, disable)

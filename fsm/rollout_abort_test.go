@@ -50,10 +50,10 @@ func TestPartialAbort_RejectsWhatIsNotKnownToBeSafe(t *testing.T) {
 }
 
 func TestPartialAbort_FollowsThePolicy(t *testing.T) {
-	for _, needsRequest := range []bool{false, true} {
+	for _, c := range []struct{ launchesNeedApproval, usesRequest bool }{{false, false}, {true, false}, {true, true}} {
 		r := newRelease(newNode(t), 0)
 		id, policy := r.start(heldWeight(50)), model.Policy{Protected: new(true), MaxStep: new(5000)}
-		if needsRequest {
+		if c.launchesNeedApproval {
 			policy.Rollouts = new(model.RolloutsApproval)
 		}
 		r.mustApply(fsm.SetPolicy{Scope: dev, Policy: policy})
@@ -61,8 +61,7 @@ func TestPartialAbort_FollowsThePolicy(t *testing.T) {
 		r.requireRejected(model.KindProtected, abortTo(id, 30))
 		emergency := r.proposalFromAnn(abortTo(id, 30))
 		emergency.Comment = "too much load"
-		if needsRequest {
-			r.requireProposalRejected(model.KindProtected, emergency)
+		if c.usesRequest {
 			r.mustApply(fsm.Unfreeze{Scope: dev})
 			request := r.openEdit(0, abortTo(id, 30))
 			r.mustApplyAsUser("bob", changeTransition(dev, request, fsm.ChangeActionApprove))

@@ -171,8 +171,12 @@ const commandPause = 137 * time.Millisecond
 func (o *operator) send(c fsm.Command, guard *model.GuardOptions, format string, args ...any) *frame {
 	revision := o.lastFrame().revision + 1
 	_, err := o.tryApplyAs(*cmp.Or(o.actor, &defaultActor), c, guard)
+	isLogged := o.store.State().Index() >= revision
 	o.advanceAndRecord(commandPause)
-	f := o.frames[revision]
+	f := &frame{env: o.lastFrame().env} // for a command that the leader has rejected without a log entry
+	if isLogged {
+		f = o.frames[revision]
+	}
 	f.text = "hoist " + fmt.Sprintf(format, args...)
 	if guard != nil {
 		f.text += " --guard " + guard.DurationText()

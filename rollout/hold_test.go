@@ -56,43 +56,43 @@ func serveOnTo(percent int) *evaluator.Serve {
 		Weights: []evaluator.Weight{{Variant: "on", Weight: 1000 * percent}, {Variant: "off", Weight: 1000 * (100 - percent)}}}}
 }
 
-func (s transcript) edit(key string, change func(*evaluator.Flag)) fsm.PutFlag {
-	record, _ := s.devEnvironment().Flag(key)
+func (tr transcript) edit(key string, change func(*evaluator.Flag)) fsm.PutFlag {
+	record, _ := tr.devEnvironment().Flag(key)
 	f := *record.Flag()
 	f.Rules = slices.Clone(f.Rules)
 	change(&f)
 	return fsm.PutFlag{Scope: dev, Flag: &f}
 }
 
-func (s transcript) setDefault(percent int) fsm.PutFlag {
-	return s.edit("f", func(f *evaluator.Flag) { f.Default = serveOnTo(percent) })
+func (tr transcript) setDefault(percent int) fsm.PutFlag {
+	return tr.edit("f", func(f *evaluator.Flag) { f.Default = serveOnTo(percent) })
 }
 
-func (s transcript) at(minute int) int64 {
-	return s.start.Add(time.Duration(minute) * time.Minute).UnixMilli()
+func (tr transcript) at(minute int) int64 {
+	return tr.start.Add(time.Duration(minute) * time.Minute).UnixMilli()
 }
 
-func (s transcript) request(minute int, commands ...fsm.Command) fsm.Command {
-	return fsm.OpenChange{Scope: dev, Title: "planned", StartAt: s.at(minute), Commands: commands}
+func (tr transcript) request(minute int, commands ...fsm.Command) fsm.Command {
+	return fsm.OpenChange{Scope: dev, Title: "planned", StartAt: tr.at(minute), Commands: commands}
 }
 
 // command returns the write of a statement, or nil if it is none.
-func (s transcript) command(verb string, n []int) fsm.Command {
+func (tr transcript) command(verb string, n []int) fsm.Command {
 	schedule := func(x model.Schedule) fsm.Command {
 		x.Flag = "f"
 		return fsm.PutSchedule{Scope: dev, Schedule: &x}
 	}
 	switch verb {
 	case "set":
-		return s.store.State().WithCuts(s.setDefault(n[0]), []string{"default"})
+		return tr.store.State().WithCuts(tr.setDefault(n[0]), []string{"default"})
 	case "disable-rule":
-		return s.edit("f", func(f *evaluator.Flag) { f.Rules[0].Disabled = true })
+		return tr.edit("f", func(f *evaluator.Flag) { f.Rules[0].Disabled = true })
 	case "narrow":
-		return s.edit("f", func(f *evaluator.Flag) { f.Rules[0].If = countryIn("DE") })
+		return tr.edit("f", func(f *evaluator.Flag) { f.Rules[0].If = countryIn("DE") })
 	case "widen":
-		return s.edit("f", func(f *evaluator.Flag) { f.Rules[0].If = countryIn("DE", "AT", "CH") })
+		return tr.edit("f", func(f *evaluator.Flag) { f.Rules[0].If = countryIn("DE", "AT", "CH") })
 	case "describe":
-		return s.edit("f", func(f *evaluator.Flag) { f.Description += "." })
+		return tr.edit("f", func(f *evaluator.Flag) { f.Description += "." })
 	case "kill", "kill-parent":
 		return fsm.Kill{Scope: dev, Key: map[string]string{"kill": "f", "kill-parent": "parent"}[verb]}
 	case "unkill", "unkill-parent":
@@ -100,34 +100,34 @@ func (s transcript) command(verb string, n []int) fsm.Command {
 	case "disable", "enable":
 		return fsm.SetEnabled{Scope: dev, Key: "f", Enabled: verb == "enable"}
 	case "request":
-		return s.request(n[1], s.setDefault(n[0]))
+		return tr.request(n[1], tr.setDefault(n[0]))
 	case "request-with-kill":
-		return s.request(n[1], s.setDefault(n[0]), fsm.Kill{Scope: dev, Key: "other"})
+		return tr.request(n[1], tr.setDefault(n[0]), fsm.Kill{Scope: dev, Key: "other"})
 	case "request-kill":
-		return s.request(n[0], fsm.Kill{Scope: dev, Key: "f"})
+		return tr.request(n[0], fsm.Kill{Scope: dev, Key: "f"})
 	case "once", "permanent":
-		return schedule(model.Schedule{Action: model.ActionPercentage, Weight: 1000 * n[0], Start: model.Instant(s.at(n[1])),
+		return schedule(model.Schedule{Action: model.ActionPercentage, Weight: 1000 * n[0], Start: model.Instant(tr.at(n[1])),
 			Permanent: verb == "permanent"})
 	case "window":
-		return schedule(model.Schedule{Action: model.ActionPercentage, Weight: 1000 * n[0], Start: model.Instant(s.at(n[1])),
-			End: model.Instant(s.at(n[2]))})
+		return schedule(model.Schedule{Action: model.ActionPercentage, Weight: 1000 * n[0], Start: model.Instant(tr.at(n[1])),
+			End: model.Instant(tr.at(n[2]))})
 	case "recurring":
 		return schedule(model.Schedule{Action: model.ActionPercentage, Weight: 1000 * n[0], Cron: "*/10 * * * *", Zone: "UTC",
-			Start: model.Instant(s.at(n[1])), End: model.Instant(s.at(n[2]))})
+			Start: model.Instant(tr.at(n[1])), End: model.Instant(tr.at(n[2]))})
 	case "end":
-		return schedule(model.Schedule{Action: model.ActionDisable, Start: model.Instant(s.at(n[0]))})
+		return schedule(model.Schedule{Action: model.ActionDisable, Start: model.Instant(tr.at(n[0]))})
 	case "ramp": // pairs of a percentage and a minute
 		ramp := model.Schedule{Variant: "on", Base: "off"}
 		for level := range slices.Chunk(n, 2) {
-			ramp.Levels = append(ramp.Levels, model.Level{Weight: 1000 * level[0], At: model.Instant(s.at(level[1]))})
+			ramp.Levels = append(ramp.Levels, model.Level{Weight: 1000 * level[0], At: model.Instant(tr.at(level[1]))})
 		}
 		return schedule(ramp)
 	}
 	return nil
 }
 
-func (s transcript) run(script string) {
-	s.t.Helper()
+func (tr transcript) run(script string) {
+	tr.t.Helper()
 	for statement := range strings.SplitSeq(script, ";") {
 		words := strings.Fields(statement)
 		n := make([]int, len(words)-1)
@@ -136,57 +136,57 @@ func (s transcript) run(script string) {
 		}
 		switch words[0] {
 		case "rollout":
-			s.startRollout("kind: RolloutPlan\nname: p\nflag: f\ntarget: {variant: \"on\"}\nanalysis: none\n" +
+			tr.startRollout("kind: RolloutPlan\nname: p\nflag: f\ntarget: {variant: \"on\"}\nanalysis: none\n" +
 				"steps: [{setWeight: 25}, {hold: 1h}, {setWeight: 80}, {hold: 100h}]")
-			s.advanceTime(time.Second)
+			tr.advanceTime(time.Second)
 		case "wait":
-			s.advanceTime(time.Until(time.UnixMilli(s.at(n[0]))))
+			tr.advanceTime(time.Until(time.UnixMilli(tr.at(n[0]))))
 		case "elect":
-			s.electNewLeader()
+			tr.electNewLeader()
 		case "resume":
-			s.resumeAll()
+			tr.resumeAll()
 		case "serves":
-			require.InDelta(s.t, n[0], len(s.usersWithFeature())/10, 3, statement)
+			require.InDelta(tr.t, n[0], len(tr.usersWithFeature())/10, 3, statement)
 		case "held":
-			s.advanceTime(5 * time.Second)
-			require.Len(s.t, s.store.State().HeldPlans(s.devEnvironment()), n[0], statement)
+			tr.advanceTime(5 * time.Second)
+			require.Len(tr.t, tr.store.State().HeldPlans(tr.devEnvironment()), n[0], statement)
 		case "other-is-killed":
-			require.Equal(s.t, n[0] == 1, model.Killed(s.devEnvironment().Overrides("other")), statement)
+			require.Equal(tr.t, n[0] == 1, model.Killed(tr.devEnvironment().Overrides("other")), statement)
 		case "events":
-			events := slices.DeleteFunc(s.store.State().Audit(0, 1000), func(e model.Audit) bool { return e.Verb != words[2] })
-			require.Len(s.t, events, n[0], statement)
+			events := slices.DeleteFunc(tr.store.State().Audit(0, 1000), func(e model.Audit) bool { return e.Verb != words[2] })
+			require.Len(tr.t, events, n[0], statement)
 		default:
-			_, err := s.tryApply(s.command(words[0], n))
-			require.NoError(s.t, err, statement)
+			_, err := tr.tryApply(tr.command(words[0], n))
+			require.NoError(tr.t, err, statement)
 		}
 	}
 }
 
 // resumeAll resumes the held plans with the commands that the API uses.
-func (s transcript) resumeAll() {
-	for _, plan := range s.store.State().HeldPlans(s.devEnvironment()) {
+func (tr transcript) resumeAll() {
+	for _, plan := range tr.store.State().HeldPlans(tr.devEnvironment()) {
 		switch plan.Kind {
 		case "schedule":
-			s.mustApply(fsm.SwitchSchedule{Scope: dev, Flag: "f", ID: strings.TrimPrefix(plan.ID, "f:default"), Running: true})
+			tr.mustApply(fsm.SwitchSchedule{Scope: dev, Flag: "f", ID: strings.TrimPrefix(plan.ID, "f:default"), Running: true})
 		case "rollout":
-			s.transitionRollout(plan.ID, model.RolloutActionResume)
+			tr.transitionRollout(plan.ID, model.RolloutActionResume)
 		default:
-			c, _ := s.devEnvironment().Change(plan.ID)
-			edit, err := s.devEnvironment().ResolvingEdit(c)
-			require.NoError(s.t, err)
+			c, _ := tr.devEnvironment().Change(plan.ID)
+			edit, err := tr.devEnvironment().ResolvingEdit(c)
+			require.NoError(tr.t, err)
 			if edit != nil {
-				s.mustApply(edit)
+				tr.mustApply(edit)
 			}
-			s.mustApply(fsm.TransitionChange{Scope: dev, ID: c.ID, Action: fsm.ChangeActionApply})
+			tr.mustApply(fsm.TransitionChange{Scope: dev, ID: c.ID, Action: fsm.ChangeActionApply})
 		}
 	}
-	s.advanceTime(time.Second)
+	tr.advanceTime(time.Second)
 }
 
 // usersWithFeature returns those of 1,000 users outside the pilot who get on.
-func (s transcript) usersWithFeature() (users []string) {
+func (tr transcript) usersWithFeature() (users []string) {
 	for i := range 1000 {
-		if key := fmt.Sprint("user-", i); s.devEnvironment().Snapshot().Evaluate("f", evaluator.NewContext(key)).Variant == "on" {
+		if key := fmt.Sprint("user-", i); tr.devEnvironment().Snapshot().Evaluate("f", evaluator.NewContext(key)).Variant == "on" {
 			users = append(users, key)
 		}
 	}
@@ -194,14 +194,14 @@ func (s transcript) usersWithFeature() (users []string) {
 }
 
 // requireSameStateElsewhere compares the state with that of a server that applies the log in one batch, and of one that loads a snapshot.
-func (s transcript) requireSameStateElsewhere() {
-	s.mu.Lock()
-	defer s.mu.Unlock()
+func (tr transcript) requireSameStateElsewhere() {
+	tr.mu.Lock()
+	defer tr.mu.Unlock()
 	replayed, loaded, saved := fsm.NewStore(), fsm.NewStore(), &bytes.Buffer{}
-	replayed.Apply(s.log)
-	require.Equal(s.t, s.store.State().FullHash(), replayed.State().FullHash())
-	require.NoError(s.t, s.store.State().Save(saved))
-	require.NoError(s.t, loaded.Load(saved))
+	replayed.Apply(tr.log)
+	require.Equal(tr.t, tr.store.State().FullHash(), replayed.State().FullHash())
+	require.NoError(tr.t, tr.store.State().Save(saved))
+	require.NoError(tr.t, loaded.Load(saved))
 }
 
 func TestHold_Transcripts(t *testing.T) {

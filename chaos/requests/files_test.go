@@ -121,6 +121,9 @@ func (h *gitHistory) createEnvironment(key string) {
 	h.server.mustRun(h.t, "", "env", "create", key)
 	h.mustRun(admin, "env", "policy", "-e", key, "--protected=false", "--approvals", "0")
 	h.server.tokens[key] = h.server.mustRun(h.t, "", "token", "create", "--kind", "server", "-e", key)
+	// A prune keeps every flag that an application may use, so the probe reports that it uses none of them.
+	_, status := h.server.post(h.t, key, "/ofrep/v1/usage", object{"reads": []object{{"flag": "unmodelled"}}})
+	require.Equal(h.t, http.StatusOK, status)
 }
 
 func (h *gitHistory) createPromotion(options ...string) string {
@@ -189,7 +192,7 @@ func (h *gitHistory) write(args ...string) (output, review string, code int) {
 func (h *gitHistory) served(environment string, users []string, exact bool) map[string]string {
 	results := map[string]string{}
 	for _, user := range users {
-		r, status := h.server.post(h.t, environment, "/ofrep/v1/evaluate/flags",
+		r, status := h.server.post(h.t, environment, "/ofrep/v1/evaluate/flags?reportsUsage=true",
 			object{"context": object{"targetingKey": user, "group": user}})
 		require.Equal(h.t, http.StatusOK, status)
 		for _, f := range r.Flags {

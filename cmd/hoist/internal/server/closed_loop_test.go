@@ -75,7 +75,6 @@ var faultsOfVersion5 = map[symptom]uint64{
 	unkillServesBad:       37,
 	replacedWritePasses:   6,
 	futureScheduleFails:   26,
-	repeatedJobFails:      26,
 	repeatedStartFails:    4,
 	repairedOutcomesFail:  40,
 	badOutcomesStay:       40,

@@ -55,7 +55,8 @@ func (s *State) newStopPlay(flag string, stop possibleStop, w *WriteEffect) (_ *
 	if len(p.taken) == 0 && !p.takesValues {
 		return p, true
 	}
-	if p.fork, ok = s.fork(w.After, s.now, []string{nodeName(model.ObjectFlag, flag)}, nil); !ok {
+	p.fork, ok = s.fork(w.After, s.now, []string{nodeName(model.ObjectFlag, flag)}, nil)
+	if !ok {
 		return nil, false
 	}
 	env := p.fork.Environment().clone()

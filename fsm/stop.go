@@ -110,7 +110,8 @@ func (d *draft) noteStops(isPlanned bool) {
 		}
 		stop := possibleStop{Kind: kind, Node: t.node}
 		withDependents = append(withDependents, stop)
-		if stop.Variants = t.stoppedCandidates; hasOwnPlans {
+		stop.Variants = t.stoppedCandidates
+		if hasOwnPlans {
 			d.addStop(t.key, stop)
 		}
 	}

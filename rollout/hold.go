@@ -21,17 +21,17 @@ type stopEvaluator struct {
 
 // holdPlans starts to check the environments that have a possible stop or a due reminder, and returns when to call it again.
 func (s *session) holdPlans(now time.Time, state *fsm.State) time.Time {
-	j, next := &s.stopEvaluator, now.Add(proposal.IdleInterval)
-	if j.isRunning.Load() {
+	e, next := &s.stopEvaluator, now.Add(proposal.IdleInterval)
+	if e.isRunning.Load() {
 		return next // the end of the work wakes the loop
 	}
-	if now.Before(j.retryAt) {
-		return j.retryAt
+	if now.Before(e.retryAt) {
+		return e.retryAt
 	}
 	var waiting []*fsm.Environment
 	reminders := map[*fsm.Environment]int64{}
 	for _, env := range state.Moving() {
-		at, isKnown := j.reminders[env]
+		at, isKnown := e.reminders[env]
 		if !isKnown {
 			at = env.NextReminder()
 		}
@@ -41,22 +41,23 @@ func (s *session) holdPlans(now time.Time, state *fsm.State) time.Time {
 			next = time.UnixMilli(at)
 		}
 	}
-	if j.reminders = reminders; len(waiting) == 0 {
+	e.reminders = reminders
+	if len(waiting) == 0 {
 		return next
 	}
-	j.isRunning.Store(true)
+	e.isRunning.Store(true)
 	s.working.Go(func() {
 		for _, env := range waiting {
 			err := s.controller.propose(s.ctx, s.term, nil, state.EvaluateStops(env))
 			if err != nil {
-				j.retryAt = now.Add(proposal.RetryDelay)
+				e.retryAt = now.Add(proposal.RetryDelay)
 			}
 			if err != nil && !proposal.IsExpectedRejection(err) {
 				s.controller.Logger.Warn("the holds after a stop could not be recorded; the plans wait, and it will be retried",
 					slog.String("environment", env.Key()), slog.Any("error", err))
 			}
 		}
-		j.isRunning.Store(false)
+		e.isRunning.Store(false)
 		s.wake()
 	})
 	return next

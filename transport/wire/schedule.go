@@ -39,7 +39,8 @@ func EncodeSchedule(environment string, x model.Override) *hoistv1.Schedule {
 			)
 		}
 	}
-	if m.Hold = EncodeHold(fsm.ScheduleHold(x)); m.GetHold() != nil {
+	m.Hold = EncodeHold(fsm.ScheduleHold(x))
+	if m.GetHold() != nil {
 		m.Status = string(model.ScheduleHeld)
 	}
 	for _, run := range x.Progress.Runs {

@@ -115,7 +115,8 @@ func submitHolds(state *fsm.State, waiting *fsm.Proposal, submit func(*fsm.Propo
 		return nil
 	}
 	p := &fsm.Proposal{Actor: model.Actor{Kind: model.ActorSystem}, At: waiting.At}
-	if p.Command, err = fsm.EncodeCommand(state.EvaluateStops(env)); err != nil {
+	p.Command, err = fsm.EncodeCommand(state.EvaluateStops(env))
+	if err != nil {
 		return err
 	}
 	return submit(p)

@@ -124,7 +124,8 @@ func (s Schedules) resumeRequest(ctx context.Context, req Request, scope model.S
 	var receipt *hoistv1.Receipt
 	if renewal != nil {
 		first := req
-		if first.Options = proto.CloneOf(req.Options); req.Options.GetRequestId() != "" {
+		first.Options = proto.CloneOf(req.Options)
+		if req.Options.GetRequestId() != "" {
 			first.Options.RequestId = partID(req.Options.GetRequestId(), 0)
 		}
 		if receipt, err = s.write(ctx, first, fixedCommand(renewal)); err != nil {

@@ -23,7 +23,11 @@ const wording = {
 
 type ScheduleMethod = keyof typeof wording;
 
-export function confirmScheduleAction(method: ScheduleMethod, { env, flag }: FlagEditor, { what, review, schedules = [] }: PlannedChange): void {
+export function confirmScheduleAction(
+  method: ScheduleMethod,
+  { env, flag }: FlagEditor,
+  { what, review, schedules = [] }: PlannedChange,
+): void {
   const isRunning = method === "Delete" && schedules.some((s) => s.status === "active");
   const { verb, done } = isRunning ? { verb: "End", done: "The change has ended." } : wording[method];
   const request = { environment: env, ids: review ? [review] : schedules.map((s) => s.id ?? "") };

@@ -156,8 +156,8 @@ func TestNotifier_LimitsEffectToReceiversPart(t *testing.T) {
 		require.True(t, ok)
 		var byOwner notificationData
 		require.NoError(t, json.Unmarshal(queue.Waiting()[len(queue.Waiting())-1].Data, &byOwner))
-		for _, got := range []notificationData{byOwner, c.newestNotification(t, "flag.changed")} {
-			require.Contains(t, got.Summary, "`ann`")
+		for users, got := range map[string]notificationData{"1 listed user": byOwner, "`ann`": c.newestNotification(t, "flag.changed")} {
+			require.Contains(t, got.Summary, users)
 			require.NotContains(t, got.Summary, "theirs")
 			require.Equal(t, []string{"flag ours: name (none) → Ours"}, got.Diff)
 		}

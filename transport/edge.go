@@ -297,3 +297,33 @@ func (e *edge) Health() (ok bool, detail string, age time.Duration) {
 	}
 	return ok, strings.Join(all, "; "), age
 }
+
+// describeWithoutNames is the detail of Health for a caller without a token. It omits the errors of upstreams, which can quote names.
+func (e *edge) describeWithoutNames() string {
+	var all []string
+	for _, scope := range e.order {
+		s := e.replicas[scope].Status()
+		text := "epoch " + s.Epoch + ", revision " + source.FormatRevision(s.Revision)
+		if s.Epoch == "" {
+			text = "no data yet"
+		}
+		if !s.Connected {
+			text += ", not connected"
+		}
+		if len(e.replicas[scope].Unreadable()) > 0 {
+			text += ", needs a newer release of this edge"
+		}
+		if len(e.federated[scope].Problems()) > 0 {
+			text += ", a source has a problem"
+		}
+		all = append(all, text)
+	}
+	if e.keyring != nil {
+		if known, problem := e.keyring.Health(); !known {
+			all = append(all, "tokens: none are known, so all clients are rejected")
+		} else if problem != "" {
+			all = append(all, "tokens: disconnected")
+		}
+	}
+	return strings.Join(append(all, "names and reasons are in the edge's log, and in the response to a request with its token"), "; ")
+}

@@ -197,6 +197,7 @@ func TestFastEvaluation_RecordsMetricsAndRateLimit(t *testing.T) {
 		require.Contains(t, limited.message, "resource_exhausted")
 		r, err := http.NewRequestWithContext(t.Context(), http.MethodGet, "http://node/metrics", nil)
 		require.NoError(t, err)
+		r.Header.Set("Authorization", "Bearer "+n.CreateToken(t, "monitoring", model.Grant{Role: model.RoleViewer, Everywhere: true}))
 		text := sendAndDecode(t, web, r).message
 		require.Contains(t, text, `hoist_evaluations_total{door="connect",environment="dev",reason="STATIC",tenant="default"} 2`)
 		require.Contains(t, text, `hoist_rpc_requests_total{code="ok",procedure="/hoist.v1.EvaluationService/Evaluate"} 2`)

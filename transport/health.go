@@ -33,8 +33,11 @@ type replicatedNode interface {
 }
 
 // checks runs the readiness checks. By default only data is required, because a server that has data can serve it without a leader.
-func (s *Server) checks() (data, current check) {
+func (s *Server) checks(withNames bool) (data, current check) {
 	ok, detail, age := s.source.Health()
+	if e, isEdge := s.source.(*edge); isEdge && !withNames {
+		detail = e.describeWithoutNames()
+	}
 	var appendErr, forwardErr error
 	if node, replicated := s.cfg.Node.(replicatedNode); replicated {
 		appendErr, forwardErr = node.AppendError(), node.ForwardError()
@@ -64,7 +67,7 @@ func (s *Server) healthz(w http.ResponseWriter, _ *http.Request) { writeText(w, 
 // readyz is the readiness probe. It succeeds if the server has data, stores committed writes, and is not draining. With ?current the data
 // must also be current, and writes must reach the leader. ?verbose returns the individual checks as JSON.
 func (s *Server) readyz(w http.ResponseWriter, r *http.Request) {
-	data, current := s.checks()
+	data, current := s.checks(s.mayReadNames(r.Header))
 	query := r.URL.Query()
 	status, ok := http.StatusOK, data.ok && (!rest.Has(query, "current") || current.ok)
 	if !ok {
@@ -109,7 +112,7 @@ func (c checker) Check(_ context.Context, r *grpchealth.CheckRequest) (*grpcheal
 	if r.Service != "" && !slices.Contains(c.services, r.Service) {
 		return nil, connect.NewError(connect.CodeNotFound, nil)
 	}
-	if data, _ := c.checks(); !data.ok {
+	if data, _ := c.checks(false); !data.ok {
 		return &grpchealth.CheckResponse{Status: grpchealth.StatusNotServing}, nil
 	}
 	return &grpchealth.CheckResponse{Status: grpchealth.StatusServing}, nil

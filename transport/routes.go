@@ -11,7 +11,6 @@ import (
 	"connectrpc.com/connect"
 	"connectrpc.com/grpchealth"
 	"connectrpc.com/grpcreflect"
-	"github.com/prometheus/client_golang/prometheus/promhttp"
 
 	"github.com/hoistflags/hoist/fsm"
 	"github.com/hoistflags/hoist/fsm/model"
@@ -147,7 +146,7 @@ func (s *Server) mountSharedRoutes(d *routeTable, names []string) {
 
 	d.mountPublic("GET /healthz", http.HandlerFunc(s.healthz))
 	d.mountPublic("GET /readyz", http.HandlerFunc(s.readyz))
-	d.mountPublic("GET /metrics", promhttp.HandlerFor(s.cfg.Registry, promhttp.HandlerOpts{Registry: nil}))
+	d.mountPublic("GET /metrics", s.metricsHandler())
 }
 
 // handlerOptions returns the options of every Connect handler.

@@ -61,6 +61,8 @@ type Config struct {
 
 	// Registry receives the metrics and backs /metrics. If it is nil, a new registry is used.
 	Registry *prometheus.Registry
+	// OpenMetrics serves all metrics without a token, for development.
+	OpenMetrics bool
 	// NoAuth disables authentication and trusts the identity headers. The caller must ensure that only the local machine can reach the
 	// server.
 	NoAuth bool

@@ -42,6 +42,7 @@ func TestTenants_AreIsolated(t *testing.T) {
 		apitest.Post(t, all, apitest.OFREPRequestBody, append(apitest.BearerHeader(other), "If-None-Match", tag)...).Status)
 	one := apitest.EvaluateOverOFREP(t, web.URL, "banner", other, "X-Tenant-ID", "default")
 	require.Contains(t, one.Body, `"value":"acme"`)
-	metrics := apitest.Do(t, "GET", web.URL+"/metrics", "").Body
+	monitoring := n.CreateToken(t, "monitoring", model.Grant{Role: model.RoleViewer, Everywhere: true})
+	metrics := apitest.Do(t, "GET", web.URL+"/metrics", "", apitest.BearerHeader(monitoring)...).Body
 	require.Contains(t, metrics, `hoist_evaluations_total{door="ofrep",environment="dev",reason="STATIC",tenant="acme"} 4`)
 }

@@ -363,7 +363,7 @@ func TestEdge_IsNotReadyWithoutTokens(t *testing.T) {
 		out()
 		s.httpClient.CloseIdleConnections()
 		require.Equal(t, http.StatusServiceUnavailable, res.StatusCode, string(body))
-		require.Contains(t, string(body), "use an edge token")
+		require.Contains(t, string(body), "tokens: none are known")
 	})
 }
 
@@ -404,12 +404,7 @@ func TestEdge_KeepsServingAfterOwnTokenIsRevoked(t *testing.T) {
 		n.Write(t, fsm.SetEnabled{Scope: apitest.DevScope, Key: "banner"})
 		time.Sleep(time.Minute)
 		require.Equal(t, 200, s.bannerEvaluationStatus(t, "edge", srv))
-		res, err := s.httpClient.Get("http://edge/readyz?verbose")
-		require.NoError(t, err)
-		body, err := io.ReadAll(res.Body)
-		require.NoError(t, err)
-		require.NoError(t, res.Body.Close())
-		require.Contains(t, string(body), "the token was revoked")
+		require.Contains(t, s.getWithToken(t, "http://edge/readyz?verbose", srv), "the token was revoked")
 		leave()
 		out()
 		s.httpClient.CloseIdleConnections()

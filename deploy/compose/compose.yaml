@@ -1,4 +1,5 @@
 # A three-server cluster with TLS on one machine, for trials or as a template. docs/operations/install.md#docker-compose has the commands.
+# Port 7703 serves all metrics without a token, so it is not published: scrape it from the same Docker network.
 x-server: &server
   image: ${HOIST_IMAGE:?set it to the image name that docker load printed, such as hoist:v1.2.3}
   restart: always
@@ -25,6 +26,7 @@ services:
       <<: *settings
       HOIST_ADDR: https://node-1:7700
       HOIST_SERVER__HTTP: node-1:7700
+      HOIST_SERVER__METRICS_HTTP: node-1:7703
       HOIST_SERVER__PEER: node-1:7701
       HOIST_SERVER__GOSSIP: node-1:7702
       HOIST_SERVER__TLS_CERT_FILE: /etc/hoist/node-1.pem
@@ -38,6 +40,7 @@ services:
       <<: *settings
       HOIST_ADDR: https://node-2:7700
       HOIST_SERVER__HTTP: node-2:7700
+      HOIST_SERVER__METRICS_HTTP: node-2:7703
       HOIST_SERVER__PEER: node-2:7701
       HOIST_SERVER__GOSSIP: node-2:7702
       HOIST_SERVER__TLS_CERT_FILE: /etc/hoist/node-2.pem
@@ -51,6 +54,7 @@ services:
       <<: *settings
       HOIST_ADDR: https://node-3:7700
       HOIST_SERVER__HTTP: node-3:7700
+      HOIST_SERVER__METRICS_HTTP: node-3:7703
       HOIST_SERVER__PEER: node-3:7701
       HOIST_SERVER__GOSSIP: node-3:7702
       HOIST_SERVER__TLS_CERT_FILE: /etc/hoist/node-3.pem
@@ -69,6 +73,7 @@ services:
       - --upstream=https://node-1:7700,https://node-2:7700,https://node-3:7700
       - --env=production
       - --http=edge:7710
+      - --metrics-http=edge:7703
       - --data-dir=/var/lib/hoist
       - --tls-cert-file=/etc/hoist/edge.pem
       - --tls-key-file=/etc/hoist/edge.key

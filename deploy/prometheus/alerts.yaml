@@ -9,6 +9,13 @@ groups:
         annotations:
           summary: "Prometheus cannot scrape {{ $labels.instance }}"
           runbook_url: https://github.com/hoistflags/hoist/blob/main/docs/alerts.md#hoistdown
+      - alert: HoistMetricsWithheld
+        expr: hoist_metrics_withheld == 1
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "the scrape of {{ $labels.instance }} lacks the metrics with names, so some alerts cannot fire"
+          runbook_url: https://github.com/hoistflags/hoist/blob/main/docs/alerts.md#hoistmetricswithheld
       - alert: HoistNoLeader
         expr: max by (namespace, job) (hoist_raft_has_leader) == 0
         for: 1m

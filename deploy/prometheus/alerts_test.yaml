@@ -466,3 +466,16 @@ tests:
             exp_annotations:
               summary: "the cluster's time differs from the servers' clocks by 30s"
               runbook_url: https://github.com/hoistflags/hoist/blob/main/docs/alerts.md#hoistclustertimewrong
+  - interval: 1m
+    input_series:
+      - {series: 'hoist_metrics_withheld{instance="a:7700",job="hoist"}', values: '1x10'}
+    alert_rule_test:
+      - eval_time: 2m
+        alertname: HoistMetricsWithheld
+      - eval_time: 6m
+        alertname: HoistMetricsWithheld
+        exp_alerts:
+          - exp_labels: {severity: warning, job: hoist, instance: "a:7700"}
+            exp_annotations:
+              summary: "the scrape of a:7700 lacks the metrics with names, so some alerts cannot fire"
+              runbook_url: https://github.com/hoistflags/hoist/blob/main/docs/alerts.md#hoistmetricswithheld

@@ -19,7 +19,15 @@ import (
 // enabled false → true" and "flag checkout: rule beta: weight new 25% → 50%". Salts and ranges that to omits are not changes. With prune,
 // objects missing from to are reported as deleted. Long lists of values and keys are shortened.
 func Describe(from, to fsm.Content, prune bool) []string {
-	var d diffDescriber
+	return new(diffDescriber).describe(from, to, prune)
+}
+
+// DescribeWithoutKeys is like Describe, but counts targeting keys and the members of segments instead of naming them.
+func DescribeWithoutKeys(from, to fsm.Content, prune bool) []string {
+	return (&diffDescriber{countsKeys: true}).describe(from, to, prune)
+}
+
+func (d *diffDescriber) describe(from, to fsm.Content, prune bool) []string {
 	was, is := byKey(from.Flags, flagKey), byKey(to.Flags, flagKey)
 	for _, key := range sortedKeyUnion(was, is) {
 		d.object = "flag " + key
@@ -96,6 +104,8 @@ func flagSummary(f *evaluator.Flag) string {
 type diffDescriber struct {
 	object string
 	lines  []string
+
+	countsKeys bool
 }
 
 func (d *diffDescriber) addLine(format string, args ...any) {

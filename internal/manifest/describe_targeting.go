@@ -54,24 +54,24 @@ func (d *diffDescriber) describeRules(old, now []evaluator.Rule) {
 			d.describeConditions("rule "+r.ID, oldByID[r.ID].If, r.If)
 			d.describeServe("rule "+r.ID, &oldByID[r.ID].Then, &r.Then)
 		case len(following) > 0:
-			d.addLine("rule %s added before %s: %s", r.ID, following[0], formatRule(r))
+			d.addLine("rule %s added before %s: %s", r.ID, following[0], d.formatRule(r))
 		default:
-			d.addLine("rule %s added: %s", r.ID, formatRule(r))
+			d.addLine("rule %s added: %s", r.ID, d.formatRule(r))
 		}
 	}
 	for i := range old {
 		if r := &old[i]; kept[r.ID] {
 			was = append(was, r.ID)
 		} else {
-			d.addLine("rule %s removed: %s", r.ID, formatRule(r))
+			d.addLine("rule %s removed: %s", r.ID, d.formatRule(r))
 		}
 	}
 	d.addChange("order of rules", strings.Join(was, ","), strings.Join(is, ","))
 }
 
-func formatRule(r *evaluator.Rule) string {
+func (d *diffDescriber) formatRule(r *evaluator.Rule) string {
 	result := formatServe(&r.Then)
-	if result += " " + formatConditions(r.If); r.Disabled {
+	if result += " " + d.formatConditions(r.If); r.Disabled {
 		result += " (disabled)"
 	}
 	return result
@@ -85,9 +85,12 @@ func formatRuleState(r *evaluator.Rule) string {
 }
 
 // formatConditions words the clauses of a rule as "hoist flag get" does.
-func formatConditions(clauses []evaluator.Clause) string {
+func (d *diffDescriber) formatConditions(clauses []evaluator.Clause) string {
 	if len(clauses) == 0 {
 		return "for all users"
+	}
+	if d.countsKeys {
+		clauses = effect.WithoutKeys(clauses)
 	}
 	parts := make([]string, len(clauses))
 	for i, c := range clauses {
@@ -102,10 +105,10 @@ func (d *diffDescriber) describeConditions(rule string, old, now []evaluator.Cla
 		return
 	}
 	before := len(d.lines)
-	d.addChange(rule+":", formatConditions(old), formatConditions(now))
+	d.addChange(rule+":", d.formatConditions(old), d.formatConditions(now))
 	d.describeClauseDetails(rule, old, now)
 	if len(d.lines) == before {
-		d.addLine("%s: conditions changed, and now read: %s", rule, formatConditions(now))
+		d.addLine("%s: conditions changed, and now read: %s", rule, d.formatConditions(now))
 	}
 }
 
@@ -212,7 +215,7 @@ func (d *diffDescriber) describeSegmentContent(old, now *evaluator.Segment) {
 	describeMissing := func(event string, rules, others []evaluator.SegmentRule) {
 		for _, r := range rules {
 			if !slices.ContainsFunc(others, func(other evaluator.SegmentRule) bool { return sameClauses(r.If, other.If) }) {
-				d.addLine("rule %s: %s", event, formatConditions(r.If))
+				d.addLine("rule %s: %s", event, d.formatConditions(r.If))
 			}
 		}
 	}
@@ -241,7 +244,11 @@ func (d *diffDescriber) describeList(list string, old, now []string) {
 			removed.add(key)
 		}
 	}
-	if parts := slices.Concat(added.describe("adds"), removed.describe("removes")); len(parts) > 0 {
+	switch parts := slices.Concat(added.describe("adds"), removed.describe("removes")); {
+	case len(parts) == 0:
+	case d.countsKeys:
+		d.addLine("%s +%d −%d", list, added.count, removed.count)
+	default:
 		d.addLine("%s +%d −%d: %s", list, added.count, removed.count, strings.Join(parts, "; "))
 	}
 }
@@ -282,9 +289,12 @@ func (s *keySample) describe(verb string) []string {
 // describeEndDates adds a line for each listed key whose end date differs.
 func (d *diffDescriber) describeEndDates(old enddate.Dates, now enddate.Item) {
 	dates := now.Dates()
-	for _, key := range now.Listed(old.With(dates)).Keys() {
-		if old.At(key) != dates.At(key) {
-			d.addChange("end date of "+strconv.Quote(key), old[key], dates[key])
-		}
+	changed := slices.DeleteFunc(now.Listed(old.With(dates)).Keys(), func(key string) bool { return old.At(key) == dates.At(key) })
+	if d.countsKeys && len(changed) > 0 {
+		d.addLine("end dates changed: %d", len(changed))
+		return
+	}
+	for _, key := range changed {
+		d.addChange("end date of "+strconv.Quote(key), old[key], dates[key])
 	}
 }

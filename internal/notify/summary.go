@@ -91,7 +91,7 @@ func (o *outbox) summaryOf(state *fsm.State, n *fsm.Notification) string {
 	}
 	if r, ok := env.Rollout(id); ok && kind == string(model.ObjectRollout) {
 		if at := slices.IndexFunc(r.History(), func(e model.Event) bool { return e.Seq == data.Event }); at >= 0 {
-			return sentence.Notification(r, &r.History()[at], describeRemaining(env, r))
+			return sentence.Notification(r, &r.History()[at], describeRemaining(env, r, o.isChat(state, n.To)))
 		}
 	}
 	return ""
@@ -112,7 +112,7 @@ func (o *outbox) summarizeGuardEvent(state *fsm.State, env *fsm.Environment, g *
 	if data.Status == model.GuardRunning && n.Revision != g.EndRevision {
 		return describeRunningFailure(state, env, g, data.Why)
 	}
-	return o.describeOutcome(state, env, g, data.Status)
+	return o.describeOutcome(state, env, g, data.Status, n.To)
 }
 
 // describeRunningFailure returns the summary of a failure that did not end its guard.
@@ -125,7 +125,7 @@ func describeRunningFailure(state *fsm.State, env *fsm.Environment, g *model.Gua
 
 // describeOutcome returns the summary of the event that ended a guard. reported is the status in that event, which is GuardRunning if the
 // guard has ended as failing and still live.
-func (o *outbox) describeOutcome(state *fsm.State, env *fsm.Environment, g *model.Guard, reported model.GuardStatus) string {
+func (o *outbox) describeOutcome(state *fsm.State, env *fsm.Environment, g *model.Guard, reported model.GuardStatus, to string) string {
 	switch {
 	case reported == model.GuardRunning:
 	case reported == model.GuardAccepted:
@@ -135,12 +135,12 @@ func (o *outbox) describeOutcome(state *fsm.State, env *fsm.Environment, g *mode
 	case reported != g.Status: // it was measured again or accepted since; the field why still has the reason
 		return ""
 	}
-	return sentence.Guard(g) + describeRestoredKills(env, g) + o.describeRevert(state, env, g) + nextStepOf(state, env, g)
+	return sentence.Guard(g) + describeRestoredKills(env, g) + o.describeRevert(state, env, g, to) + nextStepOf(state, env, g)
 }
 
 // describeRemaining returns who still gets the candidate of a stopped rollout, and how to end that. It returns "" if no user does.
-func describeRemaining(env *fsm.Environment, r *model.Rollout) string {
-	remaining := effect.RemainingUsers(env, r)
+func describeRemaining(env *fsm.Environment, r *model.Rollout, countKeys bool) string {
+	remaining := effect.RemainingUsers(env, r, countKeys)
 	command := cmp.Or(remaining.KillCommand, remaining.EditCommand)
 	if command == "" {
 		return remaining.Text
@@ -180,16 +180,17 @@ func describeRestoredKills(env *fsm.Environment, g *model.Guard) (text string) {
 
 // describeRevert returns what users get after a guard has reverted a single flag, after a space, or "". A larger write may include flags
 // that the receiver does not follow.
-func (o *outbox) describeRevert(state *fsm.State, env *fsm.Environment, g *model.Guard) string {
+func (o *outbox) describeRevert(state *fsm.State, env *fsm.Environment, g *model.Guard, to string) string {
 	if g.Status != model.GuardReverted || g.Count != 1 {
 		return ""
 	}
 	limited := &changeNotifier{outbox: o, effectDeadline: time.Now().Add(effectBudget)}
 	return strings.TrimSuffix(" "+limited.withinBudget(func() writeSummary {
 		e := effect.Describe(state, env.EffectAt(g.EndRevision), effect.Options{
-			Limit:   maxExaminedFlags,
-			Now:     time.UnixMilli(g.Ended),
-			Visible: func(f fsm.AffectedFlag) bool { return itemnode.Flag(f.Key) == g.Objects[0] },
+			Limit:     maxExaminedFlags,
+			CountKeys: o.isChat(state, to),
+			Now:       time.UnixMilli(g.Ended),
+			Visible:   func(f fsm.AffectedFlag) bool { return itemnode.Flag(f.Key) == g.Objects[0] },
 		})
 		if len(e.Flags) == 0 {
 			return writeSummary{}

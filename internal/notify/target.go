@@ -19,6 +19,24 @@ type TargetNotifier interface {
 	DeliverTo(ctx context.Context, to *fsm.NotificationTarget, n *fsm.Notification) (status int, err error)
 }
 
+// ChatNotifier is a Notifier some of whose receivers are chat channels. Those have more readers than hoist, so their notifications count
+// users' keys instead of naming them.
+type ChatNotifier interface {
+	IsChat(receiver string) bool
+}
+
+// FormatJSON is the only format of notifications that is not for a chat channel.
+const FormatJSON = "json"
+
+// isChat reports whether a receiver or the queue of a target delivers to a chat channel.
+func (o *outbox) isChat(state *fsm.State, to string) bool {
+	if t, ok := state.TargetOfQueue(to); ok {
+		return t.Settings.Format != FormatJSON
+	}
+	chat, ok := o.Notifier.(ChatNotifier)
+	return ok && chat.IsChat(to)
+}
+
 // deliver makes one attempt. target is nil for a receiver of webhooks_file.
 func (o *outbox) deliver(target *fsm.NotificationTarget, n *fsm.Notification) (status int, err error) {
 	if n, err = o.withSummaryAndLink(n); err != nil {

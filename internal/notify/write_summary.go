@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"strconv"
 	"strings"
 	"time"
 
@@ -116,9 +117,10 @@ func (s summarizer) describe(view *receiverView) (out writeSummary) {
 	hidden, reached := false, view.reachedFlags(write)
 	request, _ := view.env.Change(view.change)
 	e := effect.Describe(s.state, write, effect.Options{
-		Request: request,
-		Limit:   maxExaminedFlags,
-		Now:     time.UnixMilli(s.row.At),
+		Request:   request,
+		CountKeys: view.isChat,
+		Limit:     maxExaminedFlags,
+		Now:       time.UnixMilli(s.row.At),
 		Visible: func(f fsm.AffectedFlag) bool {
 			visible := view.shows(itemnode.Flag(f.Key), f.Owners, reached[f.Key])
 			hidden = hidden || !visible
@@ -204,10 +206,11 @@ type receiverView struct {
 	owners   []string        // the filter of a notification target
 	receiver string          // the name of any other receiver, whose filters only audience knows
 	audience Audience
+	isChat   bool
 }
 
 func (s summarizer) newReceiverView(env *fsm.Environment, to string, events []*Event) *receiverView {
-	v := &receiverView{env: env, events: events, subjects: map[string]bool{}}
+	v := &receiverView{env: env, events: events, subjects: map[string]bool{}, isChat: s.isChat(s.state, to)}
 	if t, ok := s.state.TargetOfQueue(to); ok {
 		v.owners = t.Settings.Owners
 	} else {
@@ -229,7 +232,7 @@ func (s summarizer) newReceiverView(env *fsm.Environment, to string, events []*E
 
 // key is equal for views that get the same summary.
 func (v *receiverView) key() string {
-	parts := append([]string{v.receiver}, v.owners...)
+	parts := append([]string{v.receiver, strconv.FormatBool(v.isChat)}, v.owners...)
 	for _, e := range v.events {
 		parts = append(parts, "", e.Subject)
 	}

@@ -7,6 +7,7 @@ http: 127.0.0.1:7700
 tls_cert_file: /etc/hoist/tls/server.pem
 tls_key_file: /etc/hoist/tls/server.key
 # tls_client_ca_file: /etc/hoist/tls/ca.pem     # every client must show a certificate of this authority
+# metrics_http: 127.0.0.1:7703                  # for Prometheus: all metrics without a token
 
 # How many servers begin the cluster: 1, or 3 to survive the loss of one. It counts at the first start only.
 bootstrap_expect: 1

@@ -81,6 +81,10 @@ service:
   type: ClusterIP
   annotations: {}
 
+# The port of each server and edge that serves all metrics without a token. No Service includes it; a NetworkPolicy can limit it to
+# Prometheus. With 0, scrapes use the API's port, and lack the metrics with names. Set 0 for an image that has no metrics_http setting.
+metricsPort: 7703
+
 # Requires the Prometheus Operator.
 serviceMonitor:
   enabled: false
@@ -106,7 +110,8 @@ recovery:
   # suspended CronJobs, which run only when you start one. Follow docs/operations/runbooks.md.
   enabled: false
 
-# Read-only relays: docs/operations/edge.md. Of the values above, only image, drainSeconds, forceRestart and serviceMonitor apply to them.
+# Read-only relays: docs/operations/edge.md. Of the values above, only image, drainSeconds, forceRestart, metricsPort and
+# serviceMonitor apply to them.
 edge:
   enabled: false
   # Installs no servers, for edges in another Kubernetes cluster. Requires upstream.urls.

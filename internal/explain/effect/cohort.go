@@ -23,11 +23,12 @@ type cohort struct {
 
 // filter selects users. Its clauses are evaluated after the write.
 type filter struct {
-	attribute string
-	values    []string           // if set, the attribute has one of them
-	clauses   []evaluator.Clause // they match all of these
-	except    *evaluator.Clause  // they do not match this
-	buckets   *bucketChange
+	attribute  string
+	values     []string           // if set, the attribute has one of them
+	areMembers bool               // the values include keys from the lists of a segment
+	clauses    []evaluator.Clause // they match all of these
+	except     *evaluator.Clause  // they do not match this
+	buckets    *bucketChange
 
 	scalarAttribute string // if set, what is known about the users holds only if this attribute is not a list
 }
@@ -118,7 +119,7 @@ func merged(cohorts []cohort) (list []cohort) {
 		if at >= 0 {
 			y := &list[at]
 			y.values, y.inside, y.outside = append(y.values, x.values...), y.inside && x.inside, y.outside && x.outside
-			y.scalarAttribute = cmp.Or(y.scalarAttribute, x.scalarAttribute)
+			y.scalarAttribute, y.areMembers = cmp.Or(y.scalarAttribute, x.scalarAttribute), y.areMembers || x.areMembers
 			continue
 		}
 		x.values = slices.Clip(x.values)

@@ -89,10 +89,10 @@ func (l *listChange) entering(attribute string, hadRules, hasRules bool, d direc
 	_, readmitted := ordered(d, l.excluded, l.readmitted)
 	if len(included) > 0 {
 		isSure := !hadRules || len(without(included, readmitted)) == 0
-		cohorts = append(cohorts, cohort{filter{attribute: attribute, values: included}, true, isSure})
+		cohorts = append(cohorts, cohort{filter{attribute: attribute, values: included, areMembers: true}, true, isSure})
 	}
 	if readmitted = without(readmitted, slices.Concat(included, dropped)); hasRules && len(readmitted) > 0 {
-		cohorts = append(cohorts, cohort{filter{attribute: attribute, values: readmitted}, false, true})
+		cohorts = append(cohorts, cohort{filter{attribute: attribute, values: readmitted, areMembers: true}, false, true})
 	}
 	return cohorts
 }

@@ -18,6 +18,8 @@ type difference struct {
 	// renamed has the new keys of the renamed variants that were served, by their old keys. The decisions have only the new keys.
 	renamed map[string]string
 
+	countsKeys bool // see [Options.CountKeys]
+
 	created  bool // the flag did not exist before the write
 	disabled bool // the created flag is disabled
 }

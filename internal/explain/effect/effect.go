@@ -81,6 +81,8 @@ type Options struct {
 	Deadline time.Time                   // after which no more than the first 100 flags are examined; zero for none
 	Now      time.Time                   // zero for the current time
 
+	CountKeys bool // count the targeting keys and segment members instead of naming them
+
 	WrittenAt int64       // the time of a past write in unix ms, at which its timeline begins; 0 for Now
 	Request   *fsm.Change // the request that the write previews; if it is open and has a start time, it is applied then
 	Cancelled string      // the ID of a scheduled request that no longer runs after the write

@@ -28,6 +28,7 @@ type future struct {
 	present    *describer
 	isOneSided bool // there is no write, so only the side after it is played
 	isPast     bool
+	countsKeys bool
 	start      int64     // the time of the write, in unix ms
 	now        time.Time // decides whether a date needs its year
 	workLeft   int
@@ -65,7 +66,7 @@ type pending struct {
 
 func newFuture(state *fsm.State, write *fsm.WriteEffect, options Options) *future {
 	f := &future{state: state, present: &describer{write: write}, now: options.Now, workLeft: maxWork, deadline: options.Deadline}
-	f.isPast = options.WrittenAt > 0
+	f.isPast, f.countsKeys = options.WrittenAt > 0, options.CountKeys
 	if f.now.IsZero() {
 		f.now = time.UnixMilli(max(time.Now().UnixMilli(), state.Now()))
 	}

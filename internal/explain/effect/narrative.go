@@ -63,6 +63,7 @@ func (f *future) describeFlag(key string) flagEffect {
 // rowsAt returns the rows of one moment, without their time.
 func (n *narrative) rowsAt(d *describer, hasDependencies bool) ([]Row, *difference) {
 	diff := d.comparison().compareFlag(n.key, false)
+	diff.countsKeys = n.future.countsKeys
 	delivered, complete := n.future.deliveryRows(d, n.pending, n.key, hasDependencies)
 	rows := append(diff.rows(), delivered...)
 	if !complete || len(rows) > maxRows {
@@ -131,7 +132,7 @@ func (n *narrative) end(m *moment, c cause, rows []Row, at time.Time) {
 		if slices.ContainsFunc(rows, r.sameOutcome) || c.recurs() && r.Event != "" {
 			return false
 		}
-		if slices.ContainsFunc(rows, func(next Row) bool { return next.Who == r.Who }) {
+		if slices.ContainsFunc(rows, func(next Row) bool { return next.sameUsers(*r) }) {
 			return true
 		}
 		if step == nil {

@@ -17,13 +17,14 @@ type Remaining struct {
 }
 
 // RemainingUsers returns who still gets the candidate of an aborted or rolled back rollout: by a split, a rule or a target. It returns no
-// users once a later rollout has taken over the same default or rule.
-func RemainingUsers(env *fsm.Environment, r *model.Rollout) Remaining {
+// users once a later rollout has taken over the same default or rule. See [Options.CountKeys] for countKeys.
+func RemainingUsers(env *fsm.Environment, r *model.Rollout, countKeys bool) Remaining {
 	f := flagAfterStop(env, r)
 	if f == nil {
 		return Remaining{}
 	}
 	d, sentences := describeServed(env, fsm.EffectBetween(env, env).After, r.Flag), []string(nil)
+	d.countsKeys = countKeys
 	claims := d.claims()
 	if r.InitialWeight() > 0 { // the users of the split come first
 		slices.SortStableFunc(claims, func(a, b *claim) int { return min(len(b.after.ranges), 2) - min(len(a.after.ranges), 2) })
@@ -120,7 +121,7 @@ func (d *difference) describeRemaining(c *claim, variant string) (sentences []st
 		verb = " still gets “"
 	}
 	if size > 0 {
-		sentences = append(sentences, upperFirst(subject)+verb+variant+"”"+users.proviso+exceptionsText(c.unless)+".")
+		sentences = append(sentences, upperFirst(subject)+verb+variant+"”"+users.proviso+d.exceptionsText(c.unless)+".")
 	}
 	if size < hashSpace && c.after.keyless.variant == variant {
 		sentences = append(sentences, "Users without "+quote(c.after.bucketing.by)+" can still get “"+variant+"”.")

@@ -29,16 +29,19 @@ type Row struct {
 	claim  *claim            // what the strings are rendered from; nil for a row about tokens or renamed variants
 	fields []valuediff.Field // of the claim; the strings may name only the first
 	action action
+	users  string // Who with its keys, if Who only counts them
 }
+
+func (r Row) sameUsers(other Row) bool { return r.Who == other.Who && r.users == other.users }
 
 // sameOutcome reports whether two rows give the same result to the same users.
 func (r Row) sameOutcome(other Row) bool {
-	return r.Who == other.Who && r.After == other.After && sameNewValues(r.fields, other.fields)
+	return r.sameUsers(other) && r.After == other.After && sameNewValues(r.fields, other.fields)
 }
 
 // covers reports whether the row is about all users of another row.
 func (r Row) covers(other Row) bool {
-	return r.Who == other.Who || r.Who == everyone && r.claim != nil && other.claim != nil
+	return r.sameUsers(other) || r.Who == everyone && r.claim != nil && other.claim != nil
 }
 
 // rows returns the rows of a difference, without their flag and time. It stops after more than maxRows.
@@ -70,11 +73,16 @@ func (d *difference) renamesRow() Row {
 func (d *difference) rowOf(c *claim) Row {
 	users := d.usersOf(c)
 	r := Row{claim: c, fields: c.editedFields(), Who: users.cell(), After: d.changedServeText(c.after, c.before), Details: d.details(c)}
+	if d.countsKeys {
+		named := *d
+		named.countsKeys = false
+		r.users = named.usersOf(c).cell()
+	}
 	isReassigned := c.before != nil && reassigns(*c.before, c.after)
 	if c.before != nil {
 		r.Before = d.serveText(*c.before)
 	}
-	unless := exceptionsText(c.unless) + d.switchedExceptionsText(c) + d.keylessText(c)
+	unless := d.exceptionsText(c.unless) + d.switchedExceptionsText(c) + d.keylessText(c)
 	r.Sentence = upperFirst(d.predicateText(c, users, r)) + users.proviso + unless + ifTrue(isReassigned, "; users are assigned anew") + "."
 	r.After += ifTrue(isReassigned, ", assigned anew") + unless
 	r.action = d.actionOf(c, users, unless)
@@ -144,7 +152,7 @@ func (d *difference) keylessText(c *claim) string {
 // details returns the sentences that only the wide layout shows.
 func (d *difference) details(c *claim) (details []string) {
 	for _, e := range c.unless[:min(len(c.unless), maxNamed)] {
-		details = append(details, "If "+exceptionText(e)+": "+d.serveText(e.serve)+".")
+		details = append(details, "If "+d.exceptionText(e)+": "+d.serveText(e.serve)+".")
 	}
 	if by := c.after.bucketing.by; by != "" && d.keylessText(c) == "" && (by != targetingKey || c.users.attribute != targetingKey) {
 		details = append(details, "Users without "+quote(by)+" get "+d.resultText(c.after.keyless)+".")

@@ -6,6 +6,8 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/dustin/go-humanize/english"
+
 	"github.com/hoistflags/hoist/evaluator"
 )
 
@@ -20,6 +22,7 @@ const (
 // userGroup is the wording of the users of a claim.
 type userGroup struct {
 	keys       []string // their targeting keys, if they are listed
+	countsKeys bool
 	proviso    string   // the conditions of listed users, such as " if `plan` is `pro`"
 	percentage string   // the size of the sample that limits other users, or ""
 	conditions []string // of other users; each begins with "who" or "whose"
@@ -28,6 +31,8 @@ type userGroup struct {
 // subject returns the users as a sentence names them.
 func (g userGroup) subject() string {
 	switch {
+	case g.keys != nil && g.countsKeys:
+		return english.Plural(len(g.keys), "listed user", "")
 	case g.keys != nil:
 		return quoteList(g.keys, "and")
 	case g.percentage == "" && len(g.conditions) == 0:
@@ -92,11 +97,11 @@ func (d *difference) usersOf(c *claim) (g userGroup) {
 		g.percentage = percentText(shareSize(f.clauses[at]))
 		f.clauses = slices.Delete(slices.Clone(f.clauses), at, at+1)
 	}
-	g.conditions = f.conditions()
+	g.conditions, g.countsKeys = d.wordedFilter(f).conditions(), d.countsKeys
 	if a.decision.kind == defaultDecision {
 		g.conditions = append(d.restConditions(), g.conditions...)
 	} else if !a.exact && !namesRule {
-		g.conditions = append(g.conditions, a.relationText())
+		g.conditions = append(g.conditions, d.relationText(a))
 	}
 	if c.lacking != "" {
 		g.conditions = append(g.conditions, "who have no "+quote(c.lacking))
@@ -177,7 +182,7 @@ func (b *bucketChange) condition() string {
 }
 
 // relationText names the users who enter or leave a decision. It prefers the condition to the ID of a rule, which is often generated.
-func (a *audience) relationText() string {
+func (d *difference) relationText(a *audience) string {
 	if a.decision.kind == prerequisiteDecision {
 		return "who " + [...]string{"fail", "now fail", "failed", "now meet"}[a.relation] + " prerequisite " + quote(a.decision.id)
 	}
@@ -186,7 +191,7 @@ func (a *audience) relationText() string {
 		current = a.partner.clauses
 	}
 	var parts []string
-	for _, c := range current {
+	for _, c := range d.wordedClauses(current) {
 		parts = append(parts, Condition(c, maxNamed))
 	}
 	rule := "rule (" + quote(cmp.Or(strings.Join(parts, " and "), "no conditions")) + ")"
@@ -202,13 +207,13 @@ func (a *audience) relationText() string {
 }
 
 // exceptionsText returns words such as ", unless `plan` is `pro`", or "".
-func exceptionsText(unless []*decision) string {
+func (d *difference) exceptionsText(unless []*decision) string {
 	if len(unless) == 0 {
 		return ""
 	}
 	var parts []string
 	for _, e := range unless[:min(len(unless), maxNamedExceptions)] {
-		parts = append(parts, exceptionText(e))
+		parts = append(parts, d.exceptionText(e))
 	}
 	text := strings.Join(parts, " or ")
 	if len(unless) > maxNamedExceptions || len(text) > maxExceptionsBytes {
@@ -217,9 +222,9 @@ func exceptionsText(unless []*decision) string {
 	return ", unless " + text
 }
 
-func exceptionText(e *decision) string {
+func (d *difference) exceptionText(e *decision) string {
 	if e.kind == prerequisiteDecision {
 		return "prerequisite " + quote(e.id) + " fails"
 	}
-	return cmp.Or(shortConditions(filter{clauses: e.clauses}.conditions(), "they "), "the rule without conditions applies")
+	return cmp.Or(shortConditions(filter{clauses: d.wordedClauses(e.clauses)}.conditions(), "they "), "the rule without conditions applies")
 }

@@ -17,7 +17,7 @@ import (
 )
 
 const (
-	formatJSON = "json"
+	formatJSON = notify.FormatJSON
 	linkLabel  = "Open in hoist"
 )
 

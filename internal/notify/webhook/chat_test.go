@@ -238,3 +238,10 @@ func TestChat_GetsOneMessageForEachOutcome(t *testing.T) {
 		require.NotEmpty(t, deliveredBody(t, format, changeNotification("guard.failed", "guard/7", `{}`)))
 	}
 }
+
+func TestRegistry_IsChatFollowsTheFormat(t *testing.T) {
+	registry, err := webhook.Parse([]byte(`{ci: {url: "http://a.test", secret_env: PATH}, room: {url: "http://a.test", format: teams}}`))
+	require.NoError(t, err)
+	require.True(t, registry.IsChat("room"))
+	require.False(t, registry.IsChat("ci"))
+}

@@ -1,6 +1,7 @@
 package webhook
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"net/url"
@@ -64,6 +65,11 @@ func (r receiver) check(name string) error {
 func (reg *Registry) Serves(name, tenant string) bool {
 	tenants := reg.receivers[name].Tenants
 	return len(tenants) == 0 || slices.Contains(tenants, tenant)
+}
+
+// IsChat implements notify.ChatNotifier.
+func (reg *Registry) IsChat(name string) bool {
+	return cmp.Or(reg.receivers[name].Format, formatJSON) != formatJSON
 }
 
 // Listens reports whether any receiver subscribes to events.

@@ -12,7 +12,7 @@ import (
 
 const (
 	scrapeTimeout = 2 * time.Second
-	scrapeCache   = 5 * time.Second // /metrics needs no token, so scrapes must not multiply into queries
+	scrapeCache   = 5 * time.Second // any caller can request /metrics, so scrapes must not multiply into queries
 	scrapeWorkers = 8
 	// reportGrace is how long after a change a healthy client may still be missing it, as far as the servers know. A scrape does not ask
 	// clients to confirm, so that takes their next periodic report and its relay through edges.

@@ -38,7 +38,7 @@ func (rollouts Rollouts) Get(scope model.Scope, id string) (*hoistv1.Rollout, er
 		return nil, err
 	}
 	m.Receivers = wire.EncodeReceivers(state, r.Plan())
-	remaining := effect.RemainingUsers(env, r)
+	remaining := effect.RemainingUsers(env, r, false)
 	m.Outcome, m.KillCommand, m.EditCommand = sentence.Outcome(r, remaining.Text), remaining.KillCommand, remaining.EditCommand
 	m.RemainingWeight = sentence.PercentOfWeight(effect.RemainingWeight(env, r))
 	if record, ok := env.Flag(r.Flag); ok && r.Phase == model.PhaseCompleted && !r.Plan().Target.ServedBy(record.Flag(), r.Controls) {

@@ -145,7 +145,7 @@ func (k *localKubelet) container(t *testing.T, pod podTemplate, podName string, 
 	require.Len(t, pod.Spec.Containers, 1, podName)
 	spec, dirs := pod.Spec.Containers[0], k.mountVolumes(t, pod, podName)
 	replacements := append([]string{"0.0.0.0:7700", addresses[0], "127.0.0.1:7700", addresses[0], "0.0.0.0:7710", addresses[0],
-		"[127.0.0.1]:7701", addresses[1], "[127.0.0.1]:7702", addresses[2]}, k.dns...)
+		"[127.0.0.1]:7701", addresses[1], "[127.0.0.1]:7702", addresses[2], "0.0.0.0:7703", "127.0.0.1:0"}, k.dns...)
 	for _, mount := range spec.VolumeMounts {
 		require.Contains(t, dirs, mount.Name)
 		replacements = append(replacements, mount.MountPath, dirs[mount.Name])

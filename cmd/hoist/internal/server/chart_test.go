@@ -249,3 +249,19 @@ func TestChart_RejectsUnsafeUpgrades(t *testing.T) {
 		require.Contains(t, out, message)
 	}
 }
+
+func TestChart_ScrapesAMetricsPortThatNoServicePublishes(t *testing.T) {
+	const monitored = "serviceMonitor: {enabled: true}\n" +
+		"edge: {enabled: true, tokenSecret: t, environments: [dev], tls: {existingSecret: e}}\n"
+	for _, values := range []string{"", "metricsPort: null"} { // null removes the default, as --reuse-values does
+		out, err := runHelmTemplate(t, "flags", monitored+values)
+		require.NoError(t, err, out)
+		require.Contains(t, out, `{name: HOIST_SERVER__METRICS_HTTP, value: "0.0.0.0:7703"}`)
+		require.Contains(t, out, "--metrics-http=0.0.0.0:7703")
+		require.Equal(t, 2, strings.Count(out, `replacement: "${1}:7703"`))
+		require.NotContains(t, out, " port: 7703")
+	}
+	out, err := runHelmTemplate(t, "flags", monitored+"metricsPort: 0")
+	require.NoError(t, err, out)
+	require.NotRegexp(t, "METRICS_HTTP|metrics-http|relabelings", out)
+}

@@ -146,6 +146,11 @@ func (i *integrations) Deliver(ctx context.Context, n *fsm.Notification) error {
 	return i.current.Load().receivers.Deliver(ctx, n)
 }
 
+// IsChat implements notify.ChatNotifier.
+func (i *integrations) IsChat(receiver string) bool {
+	return i.current.Load().receivers.IsChat(receiver)
+}
+
 // Listens reports whether any webhook subscribes to change events. With Listeners it implements notify.Audience.
 func (i *integrations) Listens() bool { return i.current.Load().receivers.Listens() }
 

@@ -97,7 +97,7 @@ func runDev(ctx context.Context, a *command.App, d *devOptions, path string) err
 	hooks.targets.Store(targets)
 	var loaded atomic.Bool
 	running, err := Start(ctx, Config{HTTP: d.http, Integrations: hooks, NoAuth: d.insecure, Loaded: &loaded, TraceEvery: 1,
-		Registry: prometheus.NewRegistry(), setup: developmentSetup,
+		Registry: prometheus.NewRegistry(), OpenMetrics: true, setup: developmentSetup,
 		Cluster: cluster.Config{NodeName: "dev", DataDir: d.dataDir, BootstrapExpect: 1, Logger: logger}})
 	if err != nil {
 		return err

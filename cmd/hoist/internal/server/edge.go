@@ -44,7 +44,7 @@ type edgeOptions struct {
 	traceEvery                                          int
 	cacheWait, drainTime                                time.Duration
 	certificate                                         certificate.Files // for the edge's own API
-	tlsMinVersion                                       string
+	tlsMinVersion, metricsHTTP                          string
 	trust                                               client.TLSFiles // for the upstreams
 }
 
@@ -84,6 +84,7 @@ standard output as soon as it serves. Port 0 selects a free port.`,
 	f.StringSliceVarP(&o.environments, "env", "e", []string{remote.DefaultEnvironment},
 		"environments to subscribe to, repeatable or separated by commas")
 	f.StringVar(&o.http, "http", "127.0.0.1:7710", "listen address")
+	f.StringVar(&o.metricsHTTP, "metrics-http", "", metricsHTTPHelp)
 	f.StringVar(&o.tenant, "tenant", remote.DefaultTenant, "tenant of the environments")
 	f.StringVar(&o.token, "token", "", "token of kind edge that authenticates this edge to its upstreams (HOIST_TOKEN)")
 	remote.TrustFlags(f, &o.trust)
@@ -168,6 +169,12 @@ func runEdgeCommand(ctx context.Context, a *command.App, o *edgeOptions) (err er
 		return err
 	}
 	defer func() { err = errors.Join(err, sources.Close()) }()
+	registry := prometheus.NewRegistry()
+	stopMetrics, err := serveMetrics(ctx, o.metricsHTTP, registry, certReloader, logger)
+	if err != nil {
+		return err
+	}
+	defer stopMetrics()
 	listener, err := listen(ctx, o.http)
 	if err != nil {
 		return err
@@ -186,7 +193,6 @@ func runEdgeCommand(ctx context.Context, a *command.App, o *edgeOptions) (err er
 	if err != nil {
 		return errors.Join(err, closeReplicas(followed), listener.Close())
 	}
-	registry := prometheus.NewRegistry()
 	registry.MustRegister(sources, collectors.NewGoCollector(), collectors.NewProcessCollector(collectors.ProcessCollectorOpts{}))
 	if err := monitorTLS(ctx, certReloader, registry, logger); err != nil {
 		return errors.Join(err, closeReplicas(followed), closeKeyring(keyring), listener.Close())

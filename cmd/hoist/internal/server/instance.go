@@ -43,6 +43,7 @@ type Config struct {
 	Certificate  *certificate.Reloader // API certificate; nil disables TLS
 	Plaintext    bool                  // other machines can reach the API without TLS
 	NoAuth       bool                  // disables authentication
+	OpenMetrics  bool                  // serves all metrics without a token
 	NoFastPath   bool                  // serves all requests with net/http, for troubleshooting
 	NoFlagd      bool                  // disables the flagd protocol
 	NoUnleash    bool                  // disables the Unleash protocol
@@ -148,7 +149,7 @@ func startComponents(ctx context.Context, early *transport.Listener, c Config) (
 		Admin: membership{node, c.Plaintext, c.Certificate, events.exporter, setup}, Plans: plans{c.Integrations},
 		Judge: experimentAnalyzer{c.Integrations}, Events: events, Logger: cfg.Logger, Registry: c.Registry, Version: build.Version,
 		PublicPrefix: c.PublicPrefix, SignOn: c.SignOn, NoAuth: c.NoAuth, NoFastPath: c.NoFastPath,
-		NoPreview: c.NoPreview, Loaded: c.Loaded, Debug: c.Debug,
+		NoPreview: c.NoPreview, OpenMetrics: c.OpenMetrics, Loaded: c.Loaded, Debug: c.Debug,
 		NoFlagd: c.NoFlagd, NoUnleash: c.NoUnleash, Memory: memory, Peers: node, Notifications: c.Integrations, DataDir: cfg.DataDir,
 		NoEvaluationCounts: c.NoCounts, Traced: traced, TraceEvery: c.TraceEvery, Workloads: &c.Integrations.workloads,
 	})

@@ -148,6 +148,11 @@ func serve(ctx context.Context, a *command.App, s settings, reloadSettings func(
 	if err != nil {
 		return err
 	}
+	stopMetrics, err := serveMetrics(ctx, s.MetricsHTTP, registry, certReloader, logger)
+	if err != nil {
+		return err
+	}
+	defer stopMetrics()
 	running, err := Start(ctx, Config{
 		HTTP: s.HTTP, Registry: registry, Integrations: hooks, PublicPrefix: s.PublicPrefix, PublicURL: s.PublicURL,
 		SignOn: issuer, NoAuth: s.InsecureNoAuth, NoFastPath: s.NoFastPath, NoPreview: s.NoPreview,

@@ -36,6 +36,7 @@ import (
 // file, or the default. serverOptions documents the fields.
 type settings struct {
 	HTTP            string   `koanf:"http"`
+	MetricsHTTP     string   `koanf:"metrics_http"`
 	Peer            string   `koanf:"peer"`
 	Gossip          string   `koanf:"gossip"`
 	HTTPAdvertise   string   `koanf:"http_advertise"`
@@ -101,6 +102,7 @@ type option struct {
 func serverOptions() []option {
 	return []option{
 		{"http", "127.0.0.1:7700", "listen address for the API: OFREP, REST, gRPC, streams, health, metrics"},
+		{"metrics_http", "", metricsHTTPHelp},
 		{"peer", "127.0.0.1:7701", "listen address for Raft traffic between servers"},
 		{"gossip", "127.0.0.1:7702", "listen address for gossip (membership), TCP and UDP"},
 		{"http_advertise", "", "API address to advertise to clients (default: the listen address)"},
@@ -430,6 +432,9 @@ func (s *settings) check() error {
 		if _, _, err := net.SplitHostPort(address.value); err != nil {
 			return failure.New("--"+address.option+" 127.0.0.1:7700", "invalid %s %q: expected host:port", address.option, address.value)
 		}
+	}
+	if _, _, err := net.SplitHostPort(s.MetricsHTTP); err != nil && s.MetricsHTTP != "" {
+		return failure.New("--metrics-http 127.0.0.1:7703", "invalid metrics_http %q: expected host:port", s.MetricsHTTP)
 	}
 	if p := cluster.Profile(s.Profile); p != cluster.ProfileAuto && p != cluster.ProfileLAN && p != cluster.ProfileWAN {
 		return failure.New("--profile auto", "invalid profile %q: expected auto, lan or wan", s.Profile)

@@ -15,6 +15,9 @@
 {{- /* Both IP families work: 0.0.0.0 listens on both, and hoist also accepts an IPv4 address in brackets. */}}
 - {name: HOIST_SERVER__HTTP, value: "0.0.0.0:7700"}
 - {name: HOIST_SERVER__HTTP_ADVERTISE, value: "$(POD_NAME).{{ $domain }}:7700"}
+{{- with include "hoist.metricsPort" . }}
+- {name: HOIST_SERVER__METRICS_HTTP, value: "0.0.0.0:{{ . }}"}
+{{- end }}
 - {name: HOIST_SERVER__PEER, value: "[$(POD_IP)]:7701"}
 - {name: HOIST_SERVER__GOSSIP, value: "[$(POD_IP)]:7702"}
 - {name: HOIST_SERVER__GOSSIP_KEY_FILE, value: /etc/hoist/gossip/key}

@@ -99,3 +99,8 @@ helm.sh/chart: {{ include "hoist.labelValue" (printf "%s-%s" .Chart.Name .Chart.
 {{- (.Values.edge.tls).existingSecret | default (printf "%s-tls" (include "hoist.edgeName" .)) }}
 {{- end }}
 {{- end }}
+
+{{- /* Empty if there is no metrics listener. The default is repeated here for --reuse-values. */}}
+{{- define "hoist.metricsPort" -}}
+{{ with int (ternary .Values.metricsPort 7703 (hasKey .Values "metricsPort")) }}{{ . }}{{ end }}
+{{- end }}

@@ -42,6 +42,11 @@ spec:
     - port: {{ if .tlsSecret }}https{{ else }}http{{ end }}
       path: /metrics
       interval: {{ .root.Values.serviceMonitor.interval }}
+      {{- with include "hoist.metricsPort" .root }}
+      # The Service finds the pods, but must not publish their metrics port.
+      relabelings:
+        - {action: replace, sourceLabels: [__address__], regex: "(.+):[0-9]+", targetLabel: __address__, replacement: "${1}:{{ . }}"}
+      {{- end }}
       {{- if .tlsSecret }}
       scheme: https
       tlsConfig:

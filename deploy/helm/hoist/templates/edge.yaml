@@ -93,6 +93,9 @@ spec:
       args:
         - edge
         - --http=0.0.0.0:7710
+        {{- with include "hoist.metricsPort" . }}
+        - --metrics-http=0.0.0.0:{{ . }}
+        {{- end }}
         - --data-dir=/var/lib/hoist
         - {{ printf "--upstream=%s" (join "," $urls) | quote }}
         - {{ printf "--env=%s" (join "," $edge.environments) | quote }}
@@ -119,6 +122,9 @@ spec:
       env: {{- include "hoist.mergeEnv" (prepend ($edge.extraEnv | default list) $token) | trim | nindent 8 }}
       ports:
         - {name: api, containerPort: 7710}
+        {{- with include "hoist.metricsPort" . }}
+        - {name: metrics, containerPort: {{ . }}}
+        {{- end }}
       # No probe depends on the upstream, because an edge serves its cache without it.
       startupProbe:
         httpGet: {path: /healthz, port: api, scheme: {{ upper $scheme }}}

@@ -61,6 +61,9 @@ spec:
       env: {{- include "hoist.mergeEnv" (concat (include "hoist.env" . | fromYamlArray) (.Values.extraEnv | default list)) | trim | nindent 8 }}
       ports:
         - {name: api, containerPort: 7700}
+        {{- with include "hoist.metricsPort" . }}
+        - {name: metrics, containerPort: {{ . }}}
+        {{- end }}
         - {name: peer, containerPort: 7701}
         - {name: gossip, containerPort: 7702}
         - {name: gossip-udp, containerPort: 7702, protocol: UDP}

@@ -28,10 +28,12 @@ func TestAuditSettings_ReasonListsTheChangedFields(t *testing.T) {
 		want    string
 	}{
 		{fsm.SetPolicy{Scope: production, Policy: model.Policy{Protected: new(true)}}, `protected: none → true`},
-		{fsm.SetPolicy{Scope: production, Policy: model.Policy{Protected: new(false)}}, `protected: true → false`},
+		{fsm.SetPolicy{Scope: production, Policy: model.Policy{Protected: new(false)}},
+			`protected: true → false; rollouts: "approval" → "direct"`},
 		{fsm.SetPolicy{Scope: production, Policy: model.Policy{MaxStep: new(25_000), Approvers: &[]string{"sre"}}},
 			`approvers: none → ["sre"]; maxStep: "100%" → "25%"`},
-		{fsm.SetPolicy{Scope: production, Reset: true}, `protected: false → true; maxStep: "25%" → "100%"; approvers: ["sre"] → none`},
+		{fsm.SetPolicy{Scope: production, Reset: true},
+			`protected: false → true; rollouts: "direct" → "approval"; maxStep: "25%" → "100%"; approvers: ["sre"] → none`},
 		{fsm.OrderEnvironments{Tenant: dev.Tenant, Environments: []string{"staging", "dev", "production"}},
 			`order: ["dev","staging","production"] → ["staging","dev","production"]`},
 		{fsm.PutBudget{Scope: dev, Budget: &budget},

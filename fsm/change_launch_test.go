@@ -402,3 +402,57 @@ func TestTimedLaunch_IncludesPlanWithOnlyDryRuns(t *testing.T) {
 		n.requireRejected(model.KindProtected, rolloutTransition(id, model.RolloutActionRetry))
 	}
 }
+
+func TestLaunchApproval_IsTheDefaultOfProtectedEnvironments(t *testing.T) {
+	for name, c := range map[string]struct {
+		policy     model.Policy
+		isRejected bool
+	}{
+		"unprotected":      {model.Policy{RequiredApprovals: new(1)}, false},
+		"protected":        {model.Policy{Protected: new(true)}, true},
+		"chosen otherwise": {model.Policy{Protected: new(true), Rollouts: new(model.RolloutsDirect)}, false},
+	} {
+		t.Run(name, func(t *testing.T) {
+			n := nodeWithDraftColorExperiment(t)
+			n.putFlags(flagServingOff("f"))
+			n.mustApply(fsm.SetPolicy{Scope: dev, Policy: c.policy})
+			start := fsm.StartRollout{Scope: dev, Plan: planForFWithMetricFromStep(t, 0, stepsWithManualHold)}
+			for _, launch := range []fsm.Command{start, colorExperimentTransition(model.ExperimentStart)} {
+				if c.isRejected {
+					require.Equal(t, model.CodeLaunchNeedsApproval, n.requireRejected(model.KindProtected, launch).Code)
+				} else {
+					n.mustApply(launch)
+				}
+			}
+		})
+	}
+}
+
+func TestLaunchApproval_UpgradeKeepsRunningRollouts(t *testing.T) {
+	n := nodeOfVersion(t, stateversion.ProtectedLaunches-1)
+	n.putFlags(flagServingOff("f"))
+	n.mustApply(fsm.SetPolicy{Scope: dev, Policy: model.Policy{Protected: new(true)}})
+	id := n.startRollout(planForFWithMetricFromStep(t, 0, stepsWithManualHold))
+	n.transitionAsController(id, model.RolloutActionAdvance)
+	n.transitionRollout(id, model.RolloutActionPause)
+
+	n.raiseStateVersion(stateversion.ProtectedLaunches)
+	n.transitionRollout(id, model.RolloutActionResume)
+	n.transitionRollout(id, model.RolloutActionPromote)
+	require.InDelta(t, 50, n.percentServedOn("f"), 3)
+	n.requireRejected(model.KindProtected, rolloutTransition(id, model.RolloutActionPromoteFull))
+	n.transitionRollout(id, model.RolloutActionAbort)
+	n.requireRejected(model.KindProtected, rolloutTransition(id, model.RolloutActionRetry))
+}
+
+func TestLaunchApproval_OnlyAnExplicitPolicyStopsTheResumeOfADirectStart(t *testing.T) {
+	n := nodeWithDraftColorExperiment(t)
+	n.mustApply(colorExperimentTransition(model.ExperimentStart))
+	n.mustApply(fsm.SetPolicy{Scope: dev, Policy: model.Policy{Protected: new(true)}})
+	n.mustApply(colorExperimentTransition(model.ExperimentPause))
+	n.mustApply(colorExperimentTransition(model.ExperimentResume))
+
+	n.mustApply(fsm.SetPolicy{Scope: dev, Policy: model.Policy{Rollouts: new(model.RolloutsApproval)}})
+	n.mustApply(colorExperimentTransition(model.ExperimentPause))
+	n.requireRejected(model.KindProtected, colorExperimentTransition(model.ExperimentResume))
+}

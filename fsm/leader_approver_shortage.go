@@ -16,23 +16,8 @@ func (s *State) ApproverShortage(e *Environment, c *Change, now int64) (required
 	if required = g.RequiredApprovals; required == 0 && !e.needsTeamApproval() {
 		return 0, 0, ""
 	}
-	var actors []model.Actor
-	var approvers []approverCoverage
-	verb, target := changeVerb(ChangeActionApprove), model.Target{Tenant: e.tenant, Environment: e.key}
-	s.EachToken(func(t *Token) {
-		if t.Kind != model.TokenAdmin || t.Tenant != e.tenant && !t.Everywhere || t.RevokedOrExpired(now) || t.Allows(verb, target) != nil {
-			return
-		}
-		by := t.Actor("", "")
-		if t.isGateway() {
-			by = t.Actor("(another user)", "") // it cannot approve its owner's requests, but those of the users that it acts for
-		}
-		if c == nil || !c.isAuthor(by, s.sameApprover) {
-			actors, approvers = append(actors, by), append(approvers, s.approverOf(e, by, verb, g.Approvers))
-		}
-	})
-	if missing = missingApprovers(approvers, required, func(a approverCoverage) bool { return len(a.groups) > 0 }); missing > 0 ||
-		c == nil {
+	actors, approvers := s.knownApprovers(e, now, func(by model.Actor) bool { return c != nil && c.isAuthor(by, s.sameApprover) })
+	if missing = missingApprovers(approvers, required, approverCoverage.mayApprove); missing > 0 || c == nil {
 		return required, missing, ""
 	}
 	m := s.trialTransition(e, c, c.Author, 0)
@@ -54,6 +39,37 @@ func (s *State) ApproverShortage(e *Environment, c *Change, now int64) (required
 	}
 	return required, 0, ""
 }
+
+// LacksApprovers reports whether too few known users could approve a request that the author has yet to open. now is in unix ms.
+func (s *State) LacksApprovers(e *Environment, author model.Actor, now int64) bool {
+	g, _ := s.Governance(e.tenant, e.key)
+	_, approvers := s.knownApprovers(e, now, func(by model.Actor) bool { return s.sameApprover(by, author) })
+	return missingApprovers(approvers, g.RequiredApprovals, approverCoverage.mayApprove) > 0
+}
+
+// knownApprovers returns an actor and its coverage for each token that is valid at now and may approve in e, except those of authors.
+func (s *State) knownApprovers(
+	e *Environment, now int64, isAuthor func(model.Actor) bool,
+) (actors []model.Actor, approvers []approverCoverage) {
+	g, _ := s.Governance(e.tenant, e.key)
+	verb, target := changeVerb(ChangeActionApprove), model.Target{Tenant: e.tenant, Environment: e.key}
+	s.EachToken(func(t *Token) {
+		if t.Kind != model.TokenAdmin || t.Tenant != e.tenant && !t.Everywhere || t.RevokedOrExpired(now) || t.Allows(verb, target) != nil {
+			return
+		}
+		by := t.Actor("", "")
+		if t.isGateway() {
+			by = t.Actor("(another user)", "") // it cannot approve its owner's requests, but those of the users that it acts for
+		}
+		if !isAuthor(by) {
+			actors, approvers = append(actors, by), append(approvers, s.approverOf(e, by, verb, g.Approvers))
+		}
+	})
+	return actors, approvers
+}
+
+// mayApprove reports whether the policy's approver groups admit the approver.
+func (a approverCoverage) mayApprove() bool { return len(a.groups) > 0 }
 
 // isGateway reports whether the token was created to act for other users. The bootstrap token has ActAs too, but nearly every cluster has
 // one, so it counts only as its owner.

@@ -36,7 +36,7 @@ func TestMaxStep_RejectsLargeRolloutSteps(t *testing.T) {
 	n.transitionRollout(id, model.RolloutActionAbort)
 
 	protected := true
-	n.mustApply(fsm.SetPolicy{Scope: dev, Reset: true, Policy: model.Policy{Protected: &protected}})
+	n.mustApply(fsm.SetPolicy{Scope: dev, Reset: true, Policy: model.Policy{Protected: &protected, Rollouts: new(model.RolloutsDirect)}})
 	e := n.requireRejected(model.KindProtected, fsm.StartRollout{Scope: dev, Plan: planForFlagF(t, `[{"setWeight":10},{"hold":"1h"}]`)})
 	require.Contains(t, e.Detail, "without analysis")
 	n.startRollout(planForFWithMetricFromStep(t, 0, `[{"setWeight":10},{"hold":"1h"}]`))

@@ -106,7 +106,7 @@ func startHistory(t *testing.T, s *server, seed uint64, kubernetes *flagSetClust
 	require.NoError(t, json.Unmarshal([]byte(s.mustRun(t, "", "template", "get", "standard", "-o", "json")), &template))
 	h.mustRun(admin, "template", "put", "standard", "--default", "-f", h.writeFile(".template.yaml", string(template.Plan)))
 	if h.isProtected = seed&1 != 0; h.isProtected {
-		h.mustRun(admin, "env", "policy", "--protected", "--approvals", "1")
+		h.mustRun(admin, "env", "policy", "--protected", "--approvals", "1", "--rollouts", "direct")
 	}
 	h.merge(h.head())
 	return h

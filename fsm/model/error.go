@@ -46,6 +46,9 @@ const (
 	KindInternal       Kind = "INTERNAL"
 )
 
+// CodeLaunchNeedsApproval refines KindProtected: only the policy setting "rollouts" rejects the write.
+const CodeLaunchNeedsApproval = "launch-needs-approval"
+
 // Problems is an alias, so that code that handles an Error need not import the evaluator.
 type Problems = evaluator.Problems
 

@@ -1,1 +1,1 @@
-import"./chunk-LSINYX5F.js";
+import"./chunk-LXQJ5EKF.js";

@@ -185,4 +185,6 @@ const (
 
 	Holds             = 13 // a stop holds the planned raises of its flags, by the leader's verdict, and an edit can cut what a schedule serves
 	ServedEmergencies = 13 // an emergency change is compared with what schedules and rollouts serve, instead of being limited by them
+
+	ProtectedLaunches = 13 // by default, rollouts and experiments need approval in a protected environment
 )

@@ -90,7 +90,7 @@ func TestProtectedEnd_EditorCannotBlockItWithARollout(t *testing.T) {
 	t.Parallel()
 	f := newFixture(t)
 	f.putFlags(dev, booleanFlag(t, "sale"), booleanFlag(t, "disabled-later"), booleanFlag(t, "other"))
-	f.apply(fsm.SetPolicy{Scope: dev, Policy: model.Policy{Protected: new(true)}})
+	f.apply(fsm.SetPolicy{Scope: dev, Policy: model.Policy{Protected: new(true), Rollouts: new(model.RolloutsDirect)}})
 	f.scheduleApproved(2, fsm.SetEnabled{Key: "disabled-later"})
 	const analysis = `{background: {metrics: [{name: errors, scope: global, interval: 10s, failureCondition: "result > 0.05",
 		web: {url: "http://metrics.example/errors", jsonPath: "$.rate"}}]}}`

@@ -53,8 +53,8 @@ type policyBody struct {
 	Protected bool `json:"protected"`
 	// Number of approvers, other than the author, who must approve a change request or promotion.
 	RequiredApprovals int `json:"requiredApprovals"`
-	// How rollouts and experiments start. With `direct`, the default, any editor can start them. With `approval`, they need a change
-	// request. With `templates`, they need a change request too, except for a rollout that uses a plan template unchanged.
+	// How rollouts and experiments start. With `direct`, any editor can start them. With `approval`, they need a change request. With
+	// `templates`, they need a change request too, except for a rollout that uses a plan template unchanged.
 	Rollouts string `json:"rollouts"`
 	// If true, a flag with `temporary: true` must have an `owner`.
 	TemporaryOwner bool `json:"temporaryOwner"`

@@ -50,17 +50,16 @@ test("rollout approval: from the policy dialog to an approved start", async (t) 
     await bob.locator(".badge", { hasText: /^Applied$/ }).waitFor();
   };
 
-  await t.test("protecting an environment turns it on, and turning it off shows the gap", async () => {
-    const [dialog, row, gap] = [page.getByRole("dialog"), page.getByRole("row", { name: /^dev/ }), "Protection does not cover rollouts"];
+  await t.test("protecting an environment turns it on, and an admin can turn it off", async () => {
+    const [dialog, row] = [page.getByRole("dialog"), page.getByRole("row", { name: /^dev/ })];
     const rollouts = dialog.getByLabel("Starting a rollout");
     await button(page, "Edit the policy of dev").click();
     await typeInto(dialog.getByLabel("Required approvals"), "1");
     await dialog.getByLabel("Protected").check();
     assert.equal(await rollouts.inputValue(), "approval");
     await rollouts.selectOption("direct");
-    await dialog.getByText(gap).waitFor();
     await button(dialog, "Save").click();
-    await row.getByText(gap).waitFor();
+    await row.getByText("Protected.").waitFor();
     assert.equal((await storedPolicy()).rollouts, "direct");
     await button(page, "Edit the policy of dev").click();
     await rollouts.selectOption("approval");

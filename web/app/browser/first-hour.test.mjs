@@ -304,10 +304,10 @@ test("first hour: a team of two gets from an empty server to an archived flag wi
     );
   });
 
-  await step("complete the protection", async () => {
+  await step("let editors kill", async () => {
     await goTo(admin, "Flags");
-    await button(checklist, "Complete protection").click();
-    await dialog.getByText("Editors may kill in dev, staging, production").waitFor();
+    await button(checklist, "Let editors kill").click();
+    await dialog.getByText("Let editors kill in dev, staging, production").waitFor();
     await assertAccessible(admin);
     await confirmDialog(admin, "Save");
     await checklist.waitFor({ state: "detached" });

@@ -109,6 +109,7 @@ test("timeline: shows a scheduled launch, and View as user evaluates after it", 
 
 test("new flag: stays in a protected environment, and reaches a rollout with one approval", async (t) => {
   const production = { environment: "production" };
+  await hoist.call("EnvironmentService/SetPolicy", { ...production, policy: { rollouts: "direct" }, fields: ["rollouts"] });
   const page = await open(t, "?env=production");
   await button(page, "New flag").first().click();
   await typeInto(page.getByLabel("Name", { exact: true }), "Wallet");

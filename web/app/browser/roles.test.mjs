@@ -76,19 +76,15 @@ test("editor: learns who can kill, also on a phone", async (t) => {
   assert.doesNotMatch(await page.getByRole("banner").innerText(), /Read only|approval|kill/);
 });
 
-test("Settings: tells only an administrator that rollouts bypass approval, until they no longer do", async (t) => {
+test("Settings: only an administrator can let editors kill", async (t) => {
   const editor = await open(t, "editor", "at=settings");
-  await editor.getByRole("button", { name: "New environment needs admin" }).waitFor();
-  assert.equal(await editor.getByText("bypass approval").count(), 0);
+  await editor.getByRole("button", { name: "Let editors kill needs admin" }).waitFor();
 
-  const page = await open(t, "admin", "at=settings&environment=dev");
-  await page.getByText("hoist env policy -e dev --rollouts approval").waitFor();
-  await page.getByRole("link", { name: "Environments" }).click();
-  await page.getByText("Rollouts bypass approval in dev and production.").waitFor();
-  await assertAccessible(page);
-  await page.getByRole("button", { name: "Complete protection" }).click();
+  const page = await open(t, "admin", "at=settings");
+  const button = page.getByRole("button", { name: "Let editors kill" });
+  await button.click();
   await page.getByRole("dialog").getByRole("button", { name: "Save" }).click();
-  await page.getByText("bypass approval").waitFor({ state: "detached" });
+  await button.waitFor({ state: "detached" });
 });
 
 test("segment list: counts members and referrers, and links only to the segment", async (t) => {

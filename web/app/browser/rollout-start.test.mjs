@@ -87,6 +87,7 @@ test("protected environment: a missing flag is created for no user, and its time
   const production = { environment: "production" };
   const { secret } = await hoist.call("TokenService/Create", { kind: "adm", role: "approver", owner: "bob" });
   const running = async () => (await hoist.call("RolloutService/List", { ...production, live: true })).rollouts ?? [];
+  await hoist.call("EnvironmentService/SetPolicy", { ...production, policy: { rollouts: "direct" }, fields: ["rollouts"] });
   const page = await open(t, "env=production&flag=released");
   const proposeAndApply = async () => {
     await button(page, "Propose").click();

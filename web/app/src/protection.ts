@@ -2,7 +2,7 @@
 import type { EnvironmentPolicyJson } from "./api/hoist/v1/environment_pb";
 
 export interface PolicyGap {
-  field: "requiredApprovals" | "rollouts" | "editorsMayKill";
+  field: "requiredApprovals" | "editorsMayKill";
   text: string;
 }
 
@@ -12,10 +12,6 @@ const gaps: PolicyGap[] = [
     text: "No approval is required: authors can apply their own change requests.",
   },
   {
-    field: "rollouts",
-    text: "Protection does not cover rollouts and experiments: one editor can start them without approval.",
-  },
-  {
     field: "editorsMayKill",
     text: "Editors cannot kill the flags that they release: that needs an operator.",
   },
@@ -23,4 +19,4 @@ const gaps: PolicyGap[] = [
 
 /** policyGaps returns the exceptions of a protected environment, most serious first, and none for an unprotected one. */
 export const policyGaps = (policy: EnvironmentPolicyJson = {}): PolicyGap[] =>
-  policy.protected ? gaps.filter(({ field }) => !policy[field] || policy[field] === "direct") : [];
+  policy.protected ? gaps.filter(({ field }) => !policy[field]) : [];

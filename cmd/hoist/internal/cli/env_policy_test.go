@@ -98,17 +98,13 @@ analysis: {background: {metrics: [{name: buys, interval: 30s, outcomes: {metric:
 func TestEnvPolicy_ReportsProtectionGaps(t *testing.T) {
 	t.Parallel()
 	startDevServer(t)
-	const gap = "the protection of production does not cover rollouts and experiments"
-	require.Contains(t, runHoist(t, "env", "policy", "production").Stderr, gap)
-	require.Contains(t, mustRun(t, "doctor"), gap)
-
 	mustFail(t, failure.ExitFailed, "expected direct, templates or approval", "env", "policy", "production", "--rollouts", "yes")
-	mustRun(t, "env", "policy", "production", "--rollouts", "approval")
 	shown := runHoist(t, "env", "policy", "production")
 	require.Regexp(t, `rollouts +approval`, shown.Stdout)
 	require.Empty(t, shown.Stderr)
-	require.NotContains(t, mustRun(t, "doctor"), gap)
+	require.NotContains(t, mustRun(t, "doctor"), "hoist env policy")
 
+	mustRun(t, "env", "policy", "production", "--rollouts", "approval")
 	require.Contains(t, runHoist(t, "env", "policy", "production", "--protected=false").Stderr, "can still edit its flags directly")
 	require.Contains(t, runHoist(t, "env", "policy", "production", "--approvals", "0").Stderr,
 		"authors can apply their own change requests")
@@ -143,6 +139,7 @@ func TestExperimentStart_WarnsAboutTheScheduleThatItBlocks(t *testing.T) {
 	t.Parallel()
 	startProtectedDevWithBetaAndSales(t, "flag schedule create beta --value on --at 2099-01-01T00:00:00Z",
 		"experiment create x --flag beta --split off,on --metric sales")
+	mustRun(t, "env", "policy", "--rollouts", "direct")
 	require.NotContains(t, runHoist(t, "flag", "schedule", "list").Stderr, "warning")
 	const warning = `experiment/x controls the default of flag "beta"; the schedule is skipped`
 	require.Contains(t, runHoist(t, "experiment", "start", "x").Stderr, warning)
@@ -268,6 +265,27 @@ func TestIfRevision_FailsWhereItCannotDetectConcurrentWrites(t *testing.T) {
 		require.Zero(t, got.Code, "%s: %s", line, got.Stderr)
 		require.NotContains(t, got.Stderr, "expected revision", line)
 	}
+}
+
+func TestRolloutStart_NamesThePolicyCommandIfNoOtherUserMayApprove(t *testing.T) {
+	t.Parallel()
+	startDevServer(t)
+	for _, line := range []string{
+		"flag create beta --default off --enabled", "flag create dark --default off", "metric put sales --event purchase",
+		"env policy --protected",
+	} {
+		mustRunLine(t, line)
+	}
+	start := []string{"rollout", "start", "-f", writeBetaPlanFile(t, "steps: [{setWeight: 10}, {hold: 1h}]\n"+
+		"analysis: {background: {metrics: [{name: buys, interval: 30s, outcomes: {metric: sales}}]}}\n")}
+	mustFail(t, failure.ExitConflict, "run hoist env policy -e dev --rollouts direct", start...)
+	mustFail(t, failure.ExitConflict, "run hoist env policy -e dev --approvals 0", "rollout", "start", "dark", "--enable", "--no-analysis")
+
+	editor := createToken(t, "eve", "editor") // the admin may approve her request
+	require.NotContains(t, mustFail(t, failure.ExitConflict, "--change TITLE", append(start, "--token", editor)...).Stderr, "env policy")
+
+	mustRunLine(t, "env policy -e dev --rollouts direct")
+	mustRun(t, start...)
 }
 
 func TestChange_WarnsAboutTooFewApprovers(t *testing.T) {

@@ -18,7 +18,7 @@ func createManualRoles(t *testing.T) map[string]string {
 	page, err := os.ReadFile("../../../../docs/operations/security.md")
 	require.NoError(t, err)
 	tokens := map[string]string{}
-	for line := range strings.Lines(regexp.MustCompile("(?m)^hoist env policy[^`]*").FindString(string(page))) {
+	for line := range strings.Lines(regexp.MustCompile("(?m)^hoist token create --role editor -e[^`]*").FindString(string(page))) {
 		args := strings.Fields(line)[1:]
 		tokens[args[len(args)-1]] = strings.TrimSpace(mustRun(t, args...))
 	}

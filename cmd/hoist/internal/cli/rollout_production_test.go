@@ -69,13 +69,13 @@ func TestRolloutHints_WorkAsPrintedInProduction(t *testing.T) {
 	t.Parallel()
 	p := startProduction(t)
 	start := "rollout start beta --steps 100 --hold 1h "
-	start += p.advice(start, "start with (--enable) --change TITLE") + " "
+	start += p.advice(start+"--change First", "start with (--enable) --change TITLE") + " "
 	p.complete(start + p.advice(start, "by time alone, use (.*)") + " -e production")
 	p.requireServed("on")
 
 	start += "--no-analysis"
 	for _, conflict := range []string{
-		"flag set beta --split on=5% --change Now", "rollout start beta --variant off", "rollout retry beta --change Again",
+		"flag set beta --split on=5% --change Now", "rollout start beta --variant off --change Back", "rollout retry beta --change Again",
 	} {
 		p.followHint(conflict, "rollout abort")
 		p.requireServed("off")

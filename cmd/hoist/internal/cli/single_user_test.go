@@ -160,31 +160,28 @@ var soloCases = map[string][]soloCase{
 }
 
 // soloRow is a row of the table. The results are Yes, No or Review.
-type soloRow struct{ action, user, byDefault, strictest string }
+type soloRow struct{ action, user, byDefault, direct string }
 
-// readSoloTable returns the rows of the table, and the command above it that sets the strictest policy.
-func readSoloTable(t *testing.T) (rows []soloRow, strictest string) {
+// readSoloTable returns the rows of the table.
+func readSoloTable(t *testing.T) (rows []soloRow) {
 	page, err := os.ReadFile("../../../../docs/reference/change-control.md")
 	require.NoError(t, err)
 	_, section, _ := strings.Cut(string(page), "\n## What one user can do alone\n")
 	section, _, _ = strings.Cut(section, "\n## ")
 	section = regexp.MustCompile(`\[([^]]+)\]\([^)]+\)`).ReplaceAllString(section, "$1")
 	for line := range strings.Lines(section) {
-		if command, ok := strings.CutPrefix(line, "hoist "); ok {
-			strictest = command
-		}
 		if strings.HasPrefix(line, "| ") && !strings.HasPrefix(line, "| Action |") {
 			cells := strings.Split(strings.Trim(line, "| \n"), " | ")
 			require.Len(t, cells, 4, line)
 			rows = append(rows, soloRow{cells[0], strings.Trim(cells[1], "`"), cells[2], cells[3]})
 		}
 	}
-	require.NotEmpty(t, strictest)
-	return rows, strictest
+	require.NotEmpty(t, rows)
+	return rows
 }
 
 func TestSingleUserTable_HasCasesForEveryRow(t *testing.T) {
-	rows, _ := readSoloTable(t)
+	rows := readSoloTable(t)
 	for _, row := range rows {
 		require.NotEmpty(t, soloCases[row.action], "the row %q has no case", row.action)
 	}
@@ -192,11 +189,10 @@ func TestSingleUserTable_HasCasesForEveryRow(t *testing.T) {
 }
 
 func TestSingleUserTable_MatchesServer_Long(t *testing.T) {
-	rows, strictest := readSoloTable(t)
-	for _, row := range rows {
+	for _, row := range readSoloTable(t) {
 		for _, c := range soloCases[row.action] {
 			for name, policy := range map[string]struct{ command, want string }{
-				"default": {"env policy --defaults", row.byDefault}, "strictest": {strictest, row.strictest},
+				"default": {"env policy --defaults", row.byDefault}, "direct": {"env policy --defaults --rollouts direct", row.direct},
 			} {
 				t.Run(name+"/"+row.user+"/"+c.action, func(t *testing.T) {
 					t.Parallel()
@@ -381,7 +377,7 @@ func TestSingleUser_RejectionsNameTheExposedFlag(t *testing.T) {
 	t.Parallel()
 	u := startSingleUser(t, soloCase{
 		setup: promoteRelease + "; flag create next --default on --enabled --prerequisite beta=off",
-	}, "env policy --defaults --rollouts approval")
+	}, "env policy --defaults")
 	useToken(t, createToken(t, "otto", "operator"))
 	got := mustFail(t, failure.ExitConflict, "the dependent flag next", "flag", "set", "beta", "--default", "off", "--comment", "errors")
 	require.Contains(t, got.Stderr, "hoist flag kill beta or hoist flag disable beta --comment REASON")

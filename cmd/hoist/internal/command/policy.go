@@ -14,13 +14,7 @@ func PolicyGaps(e *hoistv1.Environment) (gaps []PolicyGap) {
 	p, key := e.GetPolicy(), e.GetKey()
 	fix := "hoist env policy -e " + key
 	direct := cmp.Or(p.GetRollouts(), model.RolloutsDirect) == model.RolloutsDirect
-	switch {
-	case p.GetProtected() && direct:
-		gaps = append(gaps, PolicyGap{
-			"the protection of " + key + " does not cover rollouts and experiments: one editor can start them without approval",
-			fix + " --rollouts approval",
-		})
-	case !p.GetProtected() && !direct:
+	if !p.GetProtected() && !direct {
 		gaps = append(gaps, PolicyGap{
 			"rollouts in " + key + " need a change request, but one editor can still edit its flags directly", fix + " --protected",
 		})

@@ -113,8 +113,9 @@ func readPolicy(ctx context.Context, a *api, declared document) (*snapshot, erro
 // policySnapshot omits the fields that have their default and are not declared. The server reports only the policy in force.
 func policySnapshot(e *hoistv1.Environment, before string, declared document) *snapshot {
 	d := policyDocument(e.GetPolicy())
-	defaults := model.Policy{}.InForce(e.GetKey(), before)
-	defaults.RequiredApprovals = model.Policy{Protected: new(e.GetPolicy().GetProtected())}.InForce(e.GetKey(), before).RequiredApprovals
+	// Some defaults follow from the protection, whose own default follows from the key.
+	defaults := model.Policy{Protected: new(e.GetPolicy().GetProtected())}.InForce(e.GetKey(), before)
+	defaults.Protected = model.Policy{}.Protects(e.GetKey())
 	for name, value := range policyDocument(wire.EncodeGovernance(defaults)) {
 		if declared[name] == nil && sameValue(d[name], value) {
 			delete(d, name)

@@ -141,9 +141,9 @@ type EnvironmentPolicy struct {
 	MaxStep float64 `protobuf:"fixed64,5,opt,name=max_step,json=maxStep,proto3" json:"max_step,omitempty"`
 	// Temporary flags need an owner as well as an expiry date.
 	TemporaryOwner bool `protobuf:"varint,6,opt,name=temporary_owner,json=temporaryOwner,proto3" json:"temporary_owner,omitempty"`
-	// What starting a rollout or an experiment requires: "direct" (the default), "approval" (a change request), or "templates" (a change
-	// request, except for a rollout with the unchanged plan of a template). Later releases may add
-	// values.
+	// What starting a rollout or an experiment requires: "direct" (nothing), "approval" (a change request), or "templates" (a change
+	// request, except for a rollout with the unchanged plan of a template). The default is "approval" in a protected environment, and
+	// otherwise "direct". Later releases may add values.
 	Rollouts string `protobuf:"bytes,7,opt,name=rollouts,proto3" json:"rollouts,omitempty"`
 	// The duration of the guard of writes that specify none, such as 15m. Empty or "off": they are not guarded.
 	Guard string `protobuf:"bytes,30,opt,name=guard,proto3" json:"guard,omitempty"`

@@ -3,16 +3,15 @@ import { query, screen } from "../address";
 import { api } from "../api";
 import type { EnvironmentJson } from "../api/hoist/v1/environment_pb";
 import type { FreezeJson, GetBudgetResponseJson } from "../api/hoist/v1/rollout_pb";
-import { counted, listNames } from "../format";
+import { counted } from "../format";
 import { ActionButton } from "../parts/act";
 import { actorName, Icon, When } from "../parts/basics";
-import { missingRole } from "../permissions";
 import { type Policy, policyLabels, policyValue } from "../policy";
 import { currentEnv, environments } from "../store";
 import { policyGaps } from "../protection";
 import { rolloutsNeedApproval } from "../write";
 import { Budget, BudgetBadge } from "./budget";
-import { completeProtection } from "./complete-protection";
+import { letEditorsKill } from "./editors-may-kill";
 import { cloneEnvironment, createEnvironment, deleteEnvironment, orderEnvironments } from "./environment-dialogs";
 import { freeze, freezeChanges, freezeSubject, manualFreezes, unfreeze } from "./freeze";
 import { editPolicy, resetPolicy } from "./policy-form";
@@ -37,22 +36,6 @@ function PolicySummary({ policy = {} }: { policy: Policy | undefined }) {
           .join(" ")}
       </Detail>
     </>
-  );
-}
-
-/** RolloutBypass warns an administrator of the protected environments in which rollouts need no approval. */
-function RolloutBypass({ of, action }: { of: EnvironmentJson[]; /** The label of the button that changes the policy. */ action: string }) {
-  const keys = of
-    .filter((e) => policyGaps(e.policy).some((gap) => gap.field === "rollouts") && !missingRole("environment.policy", e.key))
-    .map((e) => e.key ?? "");
-  return keys.length === 0 ? null : (
-    <div class="note">
-      <Icon name="warn" />
-      <div>
-        <b>Rollouts bypass approval in {listNames(keys)}.</b> To require it, choose {action}, or run{" "}
-        <code>hoist env policy -e {keys.length === 1 ? keys[0] : "ENVIRONMENT"} --rollouts approval</code>.
-      </div>
-    </div>
   );
 }
 
@@ -114,9 +97,9 @@ function EnvironmentList() {
   const statusOf = ({ key = "" }: EnvironmentJson) => statuses.data?.get(key);
   const actions = (
     <>
-      {environments.value.some((e) => policyGaps(e.policy).some((gap) => gap.field !== "requiredApprovals")) && (
-        <ActionButton verb="environment.policy" env={currentEnv()} onClick={completeProtection}>
-          Complete protection
+      {environments.value.some((e) => policyGaps(e.policy).some((gap) => gap.field === "editorsMayKill")) && (
+        <ActionButton verb="environment.policy" env={currentEnv()} onClick={letEditorsKill}>
+          Let editors kill
         </ActionButton>
       )}
       {keys.length > 1 && (
@@ -135,7 +118,6 @@ function EnvironmentList() {
       about="Listed in promotion order. Open an environment to set its error budget, or to clone or delete it."
       actions={actions}
     >
-      <RolloutBypass of={environments.value} action="Complete protection" />
       {statuses.error && <SettingsState of={statuses} noun="freezes and error budgets" />}
       <SettingsTable
         label="Environments"
@@ -249,7 +231,6 @@ function Environment({ environment }: { environment: EnvironmentJson }) {
           .join(" ")}
         actions={policyActions}
       >
-        <RolloutBypass of={[environment]} action="Edit policy" />
         <dl class="pairs settings-pairs">
           {(Object.keys(policyLabels) as (keyof Policy)[]).flatMap((field) => [
             <dt key={field}>{policyLabels[field]}</dt>,

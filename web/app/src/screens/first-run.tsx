@@ -10,7 +10,6 @@ import { onDemand } from "../parts/dialog";
 import { ErrorMessage } from "../parts/fields";
 import { missingRole } from "../permissions";
 import { usePolled } from "../polled";
-import { policyGaps } from "../protection";
 import { hasOtherApprover } from "../review-status";
 import { currentEnv, environments, self } from "../store";
 
@@ -48,24 +47,21 @@ interface Item {
   action: ComponentChildren;
 }
 
-/** protectionItems returns the step that closes the gaps of the default policy, if an environment is protected. */
+/** protectionItems returns the step that lets editors kill, if an environment is protected. */
 function protectionItems(): Item[] {
   const policies = environments.value.map((e) => e.policy).filter((policy) => policy?.protected);
-  const gaps = new Set(policies.flatMap(policyGaps).filter((gap) => gap.field !== "requiredApprovals"));
+  const done = policies.every((policy) => policy?.editorsMayKill);
   const item = {
-    title: "Protection",
-    text:
-      gaps.size > 0
-        ? "Require approval for rollouts, and let editors use the kill switch."
-        : "Rollouts need approval, and editors can kill.",
-    done: gaps.size === 0,
-    action: gaps.size > 0 && (
+    title: "Kill switch",
+    text: done ? "Editors can kill." : "Let editors stop the flags that they release.",
+    done,
+    action: !done && (
       <ActionButton
         verb="environment.policy"
         env={currentEnv()}
-        onClick={() => onDemand(async () => (await import("./complete-protection")).completeProtection())}
+        onClick={() => onDemand(async () => (await import("./editors-may-kill")).letEditorsKill())}
       >
-        Complete protection
+        Let editors kill
       </ActionButton>
     ),
   };

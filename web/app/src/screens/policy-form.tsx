@@ -91,7 +91,6 @@ function PolicyFields({ env, value, set }: { env: string; value: PolicyForm; set
       {policyGaps({
         protected: value.protected,
         requiredApprovals: Number(value.approvals),
-        rollouts: value.rollouts,
         editorsMayKill: true,
       }).map(({ text }) => (
         <p class="note" key={text}>
@@ -168,7 +167,11 @@ export function editPolicy({ key = "", policy: opened = {} }: EnvironmentJson): 
       const { policy = {} } = await readEnvironment(key);
       return { value: policy, version: policy };
     },
-    write: (policy, fields, expected) => write("EnvironmentService/SetPolicy", { environment: key, policy, fields, expected }),
+    write: (policy, edited, expected) => {
+      // The default of rollouts follows the protection, and must not replace the value that the form shows.
+      const fields = edited.includes("protected") ? [...new Set([...edited, "rollouts"])] : edited;
+      return write("EnvironmentService/SetPolicy", { environment: key, policy, fields, expected });
+    },
   });
   openDialog({
     title: `Policy of ${key}`,
@@ -187,7 +190,7 @@ export function editPolicy({ key = "", policy: opened = {} }: EnvironmentJson): 
 export function resetPolicy({ key = "", policy: opened }: EnvironmentJson): void {
   openDialog({
     title: `Reset the policy of ${key}?`,
-    text: "By default, an environment requires one approval, or none if it is the first and is not protected. It accepts promotions from the preceding one. Only production is protected. All other settings are removed.",
+    text: "By default, an environment requires one approval, or none if it is the first and is not protected. It accepts promotions from the preceding one. Only production is protected, so its rollouts need approval. All other settings are removed.",
     action: "Reset",
     danger: true,
     act: async () => {

@@ -36,15 +36,15 @@ func envPolicyCommand(a *command.App) *cobra.Command {
 it is the first and is not protected, and accepts promotions from the preceding environment. production is protected: its flags change only
 through change requests and promotions.
 
-Protection does not cover rollouts and experiments. With --rollouts approval, starting one also requires a change request.
-With --rollouts templates, so does every start except that of a rollout from an unchanged template, and so does every edit of a template.
+In a protected environment, starting a rollout or an experiment also requires a change request, unless you choose --rollouts direct.
+With --rollouts templates, a rollout from an unchanged template requires none, but every other start and every edit of a template does.
 Pause, abort and kill never require approval. A kill requires the operator role, or the editor role with --editors-may-kill.
 docs/reference/change-control.md lists everything that one user can do alone.
 
 A list such as --approvers replaces the stored list. To detect a concurrent save, store the policy with -o json and pass that file to
 --if-policy. --if-revision cannot detect it, because a policy has no revision.`,
 		Example: "  hoist env policy -e production\n  hoist env policy -e production --approvals 2 --approvers release-managers\n" +
-			"  hoist env policy -e production --protected=false\n  hoist env policy -e production --max-step 25\n  hoist env policy -e production --rollouts approval",
+			"  hoist env policy -e production --protected=false\n  hoist env policy -e production --max-step 25\n  hoist env policy -e production --rollouts templates",
 		Args: command.Takes(),
 	}
 	c.RunE = func(cmd *cobra.Command, _ []string) error {
@@ -127,7 +127,7 @@ A list such as --approvers replaces the stored list. To detect a concurrent save
 		&p.Rollouts,
 		"rollouts",
 		"",
-		"what starting a rollout or an experiment requires: direct (the default), approval (a change request), or templates (approval unless a template is used)",
+		"what starting a rollout or an experiment requires: direct (nothing), approval (a change request; the default if protected), or templates (approval unless a template is used)",
 	)
 	f.StringVar(&p.Guard, "guard", "", "guard writes by default for this duration, such as 15m; off ends that")
 	f.StringVar(&p.GuardTemplate, "guard-template", "", "template of guards that name none; empty: the default template")

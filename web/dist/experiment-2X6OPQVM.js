@@ -1,1 +1,0 @@
-import{b as o,c as r}from"./chunk-AC7YKFIR.js";import"./chunk-THJVJ3FE.js";import"./chunk-I2D2KXNX.js";import"./chunk-HLSNH3W2.js";import"./chunk-AOTL5M2W.js";import"./chunk-R2T7R2NH.js";import"./chunk-ATYGAK3Z.js";import"./chunk-UQVJ3SMB.js";import"./chunk-KQWJLAHE.js";import"./chunk-LSINYX5F.js";export{r as Experiment,o as State};

@@ -1,1 +1,0 @@
-import{a as o,b as r}from"./chunk-YK4G2HSM.js";import"./chunk-OSKCFHT7.js";import"./chunk-R2T7R2NH.js";import"./chunk-6ABGPPOA.js";import"./chunk-WWQAL7RK.js";import"./chunk-ATYGAK3Z.js";import"./chunk-UQVJ3SMB.js";import"./chunk-KQWJLAHE.js";import"./chunk-LSINYX5F.js";export{r as ReviewActions,o as confirmCancel};

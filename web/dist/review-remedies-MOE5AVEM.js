@@ -1,1 +1,0 @@
-import{a as o,b as r,c as m}from"./chunk-6ABGPPOA.js";import"./chunk-WWQAL7RK.js";import"./chunk-ATYGAK3Z.js";import"./chunk-UQVJ3SMB.js";import"./chunk-KQWJLAHE.js";import"./chunk-LSINYX5F.js";export{o as editActions,r as editAlternative,m as unblockActions};

@@ -352,7 +352,7 @@ func procedureReplayCases() []replayCase {
 	}
 	seed := b64(strings.Repeat("s", 32))
 	token := func(name string) string {
-		return `{"kind":"adm","name":"` + name + `","role":"viewer","seed":"` + seed + `"}`
+		return `{"kind":"adm","name":"` + name + `","owner":"ann","role":"viewer","seed":"` + seed + `"}`
 	}
 	once := func(flag string) string {
 		return `{"schedule":{"environment":"dev","flag":"` + flag + `","name":"x","action":"DISABLE","start":"2190-12-24T18:00:00Z"}}`

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"net/http"
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/require"
 
@@ -91,4 +92,66 @@ func TestTokenCreate_WarnsOfScopeThatMatchesNothingInItsEnvironments(t *testing.
 		require.NoError(t, err)
 		requireWarning(t, want, out.GetReceipt(), problem.NoMatch)
 	}
+}
+
+func TestTokenCreate_NamedOperatorTokenNeedsOwner(t *testing.T) {
+	t.Parallel()
+	f := newFixture(t)
+	create := func(r *hoistv1.CreateTokenRequest) error {
+		_, err := f.Tokens.Create(t.Context(), f.request(f.admin), r)
+		return err
+	}
+	requireRejected(t, create(&hoistv1.CreateTokenRequest{Kind: "adm", Role: "editor", Name: "bob"}), model.KindInvalid, `--owner "bob"`)
+	requireRejected(t, create(&hoistv1.CreateTokenRequest{Kind: "brk", Name: "safe"}), model.KindInvalid, `--owner "admin"`)
+	require.NoError(t, create(&hoistv1.CreateTokenRequest{Kind: "adm", Role: "editor", Name: "laptop", Owner: "bob"}))
+	require.NoError(t, create(&hoistv1.CreateTokenRequest{Kind: "adm", Role: "editor"}))
+	require.NoError(t, create(&hoistv1.CreateTokenRequest{Kind: "edg", Name: "berlin"}))
+}
+
+func TestTokenCreate_OperatorTokenCannotOutlastItsCreator(t *testing.T) {
+	t.Parallel()
+	f := newFixture(t)
+	const hour = 3_600_000
+	// The fixture's cluster time is not the server's, so the creator's lifetime is long, and the test reads its end.
+	out, err := f.Tokens.Create(t.Context(), f.request(f.admin),
+		&hoistv1.CreateTokenRequest{Kind: "adm", Role: "admin", Owner: "contractor", ExpiresInMs: 1_000_000 * hour})
+	require.NoError(t, err)
+	contractor, remaining := callerOfSecret(f, out.GetSecret()), time.Until(out.GetToken().GetExpires().AsTime()).Milliseconds()
+	create := func(kind, role string, lifetime int64) error {
+		_, err := f.Tokens.Create(t.Context(), f.request(contractor),
+			&hoistv1.CreateTokenRequest{Kind: kind, Role: role, ExpiresInMs: lifetime})
+		return err
+	}
+	requireRejected(t, create("adm", "viewer", 0), model.KindDenied, "--expires")
+	requireRejected(t, create("adm", "admin", remaining+hour), model.KindDenied, "--expires")
+	requireRejected(t, create("brk", "", 0), model.KindDenied, "--expires")
+	require.NoError(t, create("adm", "admin", remaining-hour))
+	require.NoError(t, create("edg", "", 0))
+}
+
+func TestTokenRevoke_ListsCreatedTokensAndLeavesThemValid(t *testing.T) {
+	t.Parallel()
+	f := newFixture(t)
+	create := func(by auth.Caller, kind, role string) auth.Caller {
+		out, err := f.Tokens.Create(t.Context(), f.request(by), &hoistv1.CreateTokenRequest{Kind: kind, Role: role, Owner: "ann"})
+		require.NoError(t, err)
+		return callerOfSecret(f, out.GetSecret())
+	}
+	revoke := func(by, token auth.Caller) []*hoistv1.Problem {
+		out, err := f.Tokens.Revoke(t.Context(), f.request(by), &hoistv1.RevokeTokenRequest{Id: token.Actor.Token})
+		require.NoError(t, err)
+		return out.GetReceipt().GetWarningDetails()
+	}
+	leaked, unrelated := create(f.admin, "adm", "admin"), create(f.admin, "adm", "admin")
+	child, own := create(leaked, "adm", "admin"), create(leaked, "adm", "admin")
+	grandchild, edge := create(child, "adm", "editor"), create(child, "edg", "")
+	require.Empty(t, revoke(f.admin, unrelated))
+	require.Len(t, revoke(f.admin, child), 1)
+
+	warnings := revoke(own, leaked)
+	require.Len(t, warnings, 1)
+	require.Equal(t, "tokens that were created with this token stay valid: "+own.Actor.Token+" (admin of ann), "+
+		grandchild.Actor.Token+" (admin of ann), "+edge.Actor.Token+" (edge of ann)", warnings[0].GetMessage())
+	require.Equal(t, "hoist token revoke "+grandchild.Actor.Token+" --tenant default", warnings[0].GetCommand())
+	create(own, "adm", "viewer")
 }

@@ -58,10 +58,11 @@ const (
 	Held          Code = "held"                  // a stop holds a plan
 	KeptOff       Code = "kept-off"              // an emergency stop left a rollout or an experiment in effect
 	UnsafeToShip  Code = "unsafe-to-ship"
-	NoMatch       Code = "no-match"   // a name in the write refers to nothing
-	Ignored       Code = "ignored"    // an option of the write has no effect
-	Reassigned    Code = "reassigned" // a renamed flag or a superseding rollout selects other users
-	ReusedKey     Code = "reused-key" // a new flag has the key of a recently deleted flag
+	NoMatch       Code = "no-match"       // a name in the write refers to nothing
+	Ignored       Code = "ignored"        // an option of the write has no effect
+	Reassigned    Code = "reassigned"     // a renamed flag or a superseding rollout selects other users
+	ReusedKey     Code = "reused-key"     // a new flag has the key of a recently deleted flag
+	CreatedTokens Code = "created-tokens" // the tokens that a revoked token has created stay valid
 	MoreFindings  Code = "more-findings"
 	NoDifference  Code = phrase.CodeNoDifference // a flag's targets and rules serve what its default serves
 	ServesNobody  Code = phrase.CodeServesNobody // an enabled flag serves its off variant to all users

@@ -11,7 +11,7 @@ import (
 var (
 	labels     = []string{"tenant", "kind", "id", "name"}
 	expiryDesc = prometheus.NewDesc("hoist_token_expiry_timestamp_seconds",
-		"Unix time at which a trigger, edge, server or break-glass token without a successor expires. Every server reports the same.",
+		"Unix time at which a token other than a client token without a successor expires. Every server reports the same.",
 		labels, nil)
 	renewalDesc = prometheus.NewDesc("hoist_token_renewal_timestamp_seconds",
 		"Unix time from which the token is due for renewal: 30 days before its expiry, or later if that is over a quarter of its lifetime.",

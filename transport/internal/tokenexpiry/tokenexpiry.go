@@ -1,5 +1,5 @@
-// Package tokenexpiry finds the tokens whose expiry ends a protection: those of triggers, edges, server-side SDKs and break-glass access.
-// No operator sees these tokens fail before the incident in which they are needed.
+// Package tokenexpiry finds the tokens whose expiry ends a protection: those of triggers, edges, server-side SDKs, break-glass access and
+// operators. Such a token may not be seen to fail before the incident in which it is needed.
 package tokenexpiry
 
 import (
@@ -19,7 +19,7 @@ const (
 	maxWatched = 200
 )
 
-var watchedKinds = []model.TokenKind{model.TokenTrigger, model.TokenEdge, model.TokenServer, model.TokenBreakGlass}
+var watchedKinds = []model.TokenKind{model.TokenTrigger, model.TokenEdge, model.TokenServer, model.TokenBreakGlass, model.TokenAdmin}
 
 // RenewalTime returns when the warning about a token's expiry begins, in Unix milliseconds.
 func RenewalTime(t *fsm.Token) int64 {
@@ -37,6 +37,9 @@ func Watched(state *fsm.State, now time.Time) []*fsm.Token {
 	candidates := map[group][]*fsm.Token{}
 	state.EachToken(func(t *fsm.Token) {
 		if t.RevokedAt > 0 || !slices.Contains(watchedKinds, t.Kind) || t.Expires > 0 && t.Expires < now.Add(-warnAfter).UnixMilli() {
+			return
+		}
+		if t.Workload { // it expires when its binding is removed
 			return
 		}
 		key := group{t.Tenant, t.Kind}
@@ -75,8 +78,11 @@ func replaces(next, old *fsm.Token) bool {
 	if next.Created <= old.Created || next.Expires > 0 && next.Expires <= old.Expires {
 		return false
 	}
-	sameHolder := next.Name == old.Name && (next.Owner == old.Owner || old.Name != "" && old.Kind != model.TokenBreakGlass) ||
+	sameHolder := next.Name == old.Name && (next.Owner == old.Owner || old.Name != "" && !old.Personal()) ||
 		old.Kind == model.TokenTrigger && next.CreatedAt >= RenewalTime(old)
+	if next.Role != old.Role || old.Everywhere && !next.Everywhere {
+		return false
+	}
 	return sameHolder && next.Action == old.Action && includes(next.Flags, old.Flags) && includes(next.Environments, old.Environments)
 }
 

@@ -33,10 +33,10 @@ func TestWatched_ListsProtectingTokensUntilRevokedOrLongExpired(t *testing.T) {
 		}
 		return owners
 	}
-	want := []string{"trigger", "edge", "server", "glass"}
+	want := []string{"trigger", "edge", "server", "glass", "admin"}
 	require.ElementsMatch(t, want, ownersAfter(0))
 	require.Equal(t, want, ownersAfter(39*day))
 	require.Empty(t, ownersAfter(41*day))
 	n.CreateToken(t, "successor", model.Grant{Kind: model.TokenEdge, Owner: "edge"})
-	require.Equal(t, []string{"trigger", "server", "glass"}, ownersAfter(9*day))
+	require.Equal(t, []string{"trigger", "server", "glass", "admin"}, ownersAfter(9*day))
 }

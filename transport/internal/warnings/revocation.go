@@ -1,7 +1,11 @@
 package warnings
 
 import (
+	"cmp"
 	"context"
+	"fmt"
+	"slices"
+	"strings"
 	"time"
 
 	"github.com/hoistflags/hoist/fsm"
@@ -26,4 +30,48 @@ func (checker *Checker) OfRevocation(ctx context.Context, state *fsm.State, t *f
 		}
 	}
 	return warnings.Limit(maxFlagWarnings, "%d more clients use this token")
+}
+
+// OfCreatedTokens lists the valid tokens that a revoked token has created, with a command that revokes those of operators. The command
+// spares the caller's own token. They are not revoked with it, because the routine revocation of the first token would lock everyone out.
+func OfCreatedTokens(state *fsm.State, revoked *fsm.Token, caller model.Actor, now time.Time) problem.List {
+	var names, commands []string
+	for _, t := range createdTokens(state, revoked) {
+		if t.RevokedOrExpired(now.UnixMilli()) {
+			continue
+		}
+		label := t.Kind.DisplayName()
+		if t.Name != "" {
+			label += fmt.Sprintf(" %q", t.Name)
+		}
+		names = append(names, fmt.Sprintf("%s (%s of %s)", t.ID, label, t.Owner))
+		if t.Personal() && t.ID != caller.Token {
+			commands = append(commands, "hoist token revoke "+t.ID+" --tenant "+t.Tenant)
+		}
+	}
+	if len(names) == 0 {
+		return nil
+	}
+	warning := problem.New(problem.CreatedTokens, "tokens that were created with this token stay valid: %s", strings.Join(names, ", "))
+	if len(commands) > 0 {
+		warning = warning.WithCommand("if it has leaked, revoke those of operators", strings.Join(commands, " && "))
+	}
+	return problem.List{warning.About(model.ObjectToken, revoked.ID)}
+}
+
+// createdTokens returns the tokens of all tenants that a token has created, directly or through other tokens, oldest first. It includes
+// revoked and expired tokens.
+func createdTokens(state *fsm.State, creator *fsm.Token) []*fsm.Token {
+	byCreator := map[string][]*fsm.Token{}
+	state.EachToken(func(t *fsm.Token) {
+		if t.Created > creator.Created {
+			byCreator[t.CreatedBy.Token] = append(byCreator[t.CreatedBy.Token], t)
+		}
+	})
+	created := slices.Clone(byCreator[creator.ID])
+	for i := 0; i < len(created); i++ {
+		created = append(created, byCreator[created[i].ID]...)
+	}
+	slices.SortFunc(created, func(a, b *fsm.Token) int { return cmp.Compare(a.Created, b.Created) })
+	return created
 }

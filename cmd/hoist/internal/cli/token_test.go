@@ -105,3 +105,21 @@ func TestBreakGlassToken_RequiresReason(t *testing.T) {
 	mustRun(t, "flag", "kill", "checkout", "--reason", "payment errors")
 	mustFail(t, failure.ExitDenied, "a break-glass token", "flag", "unkill", "checkout", "--comment", "fixed")
 }
+
+func TestTokenRevoke_PrintsCommandThatRevokesCreatedTokens(t *testing.T) {
+	t.Parallel()
+	url := startDevServer(t)
+	leaked := createToken(t, "ann", "admin")
+	var created []string
+	for _, owner := range []string{"bob", "cy"} {
+		created = append(created, strings.TrimSpace(mustRun(t, "token", "create", "--role", "editor", "--owner", owner, "--token", leaked)))
+	}
+	_, chain, found := strings.Cut(runHoist(t, "token", "revoke", leaked, "--addr", url).Stderr, "revoke those of operators: hoist ")
+	require.True(t, found)
+	for i, command := range strings.Split(chain, " && hoist ") {
+		require.Contains(t, command, "--addr")
+		mustRun(t, "flag", "list", "--token", created[i])
+		mustRunLine(t, command)
+		mustFail(t, failure.ExitDenied, "revoked", "flag", "list", "--token", created[i])
+	}
+}

@@ -47,6 +47,10 @@ func Warnings(m warned, targetOptions string) (warnings []ServerWarning) {
 			text = Problem(p.GetField(), p.GetMessage())
 		}
 		options := optionsFor(p.GetCommand(), targetOptions)
+		if strings.HasPrefix(p.GetCommand(), revokeCommand) { // each command of the chain needs them, and its own --tenant must come last
+			text = strings.TrimSuffix(text, p.GetCommand()) + strings.ReplaceAll(p.GetCommand(), revokeCommand, revokeCommand+options)
+			options = ""
+		}
 		w := NewWarning(WithLocalTimes(text, p.GetTimes())+options, p.GetGroup())
 		w.Code, w.line = p.GetCode(), WithLocalTimes(w.line, p.GetTimes())
 		if p.GetGroup() != nil && p.GetCommand() != "" {
@@ -57,6 +61,8 @@ func Warnings(m warned, targetOptions string) (warnings []ServerWarning) {
 	return warnings
 }
 
+const revokeCommand = "hoist token revoke"
+
 var environmentOption = regexp.MustCompile(`^ -e \S+`)
 
 // optionsFor returns the target options that the command of a warning accepts.
@@ -66,6 +72,8 @@ func optionsFor(command, targetOptions string) string {
 		return ""
 	case strings.HasPrefix(command, "hoist change approve ") || strings.HasPrefix(command, "hoist promotion "):
 		return environmentOption.ReplaceAllString(targetOptions, "") // these commands find the request in any environment
+	case strings.HasPrefix(command, revokeCommand):
+		return environmentOption.ReplaceAllString(targetOptions, "")
 	}
 	return targetOptions
 }

@@ -62,6 +62,7 @@ resource "hoist_token" "x" {
   kind       = "admin"
   role       = "editor"
   name       = "ci"
+  owner      = "ci"
   groups     = ["z", "y"]
   scope      = ["owner:payments", "key:a*"]
   expires_in = "90d"

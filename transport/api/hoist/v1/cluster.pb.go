@@ -116,7 +116,7 @@ type ClusterStatusResponse struct {
 	SnapshotError string `protobuf:"bytes,70,opt,name=snapshot_error,json=snapshotError,proto3" json:"snapshot_error,omitempty"`
 	// The directory of a snapshot that did not load and was set aside. Empty if there is none.
 	UnloadableSnapshot string `protobuf:"bytes,71,opt,name=unloadable_snapshot,json=unloadableSnapshot,proto3" json:"unloadable_snapshot,omitempty"`
-	// The trigger, edge, server and break-glass tokens of all tenants that expire soon or have expired in the last 30 days, and are
+	// The tokens of all tenants, except client tokens, that expire soon or have expired in the last 30 days, and are
 	// neither revoked nor replaced. At most 200.
 	ExpiringTokens []*ExpiringToken `protobuf:"bytes,80,rep,name=expiring_tokens,json=expiringTokens,proto3" json:"expiring_tokens,omitempty"`
 	// The cluster time minus the median of the wall clocks of the voters, in milliseconds; 0 without a leader.

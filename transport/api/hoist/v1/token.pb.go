@@ -429,13 +429,13 @@ type CreateTokenRequest struct {
 	Everywhere   bool                   `protobuf:"varint,4,opt,name=everywhere,proto3" json:"everywhere,omitempty"`
 	Role         string                 `protobuf:"bytes,5,opt,name=role,proto3" json:"role,omitempty"`
 	Groups       []string               `protobuf:"bytes,6,rep,name=groups,proto3" json:"groups,omitempty"`
-	// Defaults to the caller, and for a trigger token to its name.
+	// Defaults to the caller, and for a trigger token to its name. An admin or break-glass token with a name requires it.
 	Owner   string   `protobuf:"bytes,7,opt,name=owner,proto3" json:"owner,omitempty"`
 	Email   string   `protobuf:"bytes,8,opt,name=email,proto3" json:"email,omitempty"`
 	ActAs   bool     `protobuf:"varint,9,opt,name=act_as,json=actAs,proto3" json:"act_as,omitempty"`
 	Origins []string `protobuf:"bytes,10,rep,name=origins,proto3" json:"origins,omitempty"`
 	Rate    uint32   `protobuf:"varint,11,opt,name=rate,proto3" json:"rate,omitempty"`
-	// 0 means that the token never expires.
+	// 0 means that the token never expires. An admin or break-glass token cannot outlast the caller's stored token.
 	ExpiresInMs int64 `protobuf:"varint,12,opt,name=expires_in_ms,json=expiresInMs,proto3" json:"expires_in_ms,omitempty"`
 	// For a trigger token: kill, pause or abort.
 	Action string `protobuf:"bytes,16,opt,name=action,proto3" json:"action,omitempty"`

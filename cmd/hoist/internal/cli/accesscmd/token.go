@@ -214,7 +214,8 @@ func tokenCreateCommand(a *command.App) *cobra.Command {
 	f.StringSliceVar(&request.Flags, "flag", nil, "flags on which a trigger token acts, repeatable or separated by commas")
 	f.StringVar(&request.Role, "role", "", "viewer, editor, approver, operator or admin; implies --kind admin")
 	f.StringVar(&request.Name, "name", "", "display name")
-	f.StringVar(&request.Owner, "owner", "", "user who owns the token and as whom it acts (default: you; for a trigger, its name)")
+	f.StringVar(&request.Owner, "owner", "",
+		"user who owns the token and as whom it acts (default: you, or a trigger's name; a named operator's token needs it)")
 	f.StringVar(&request.Email, "email", "", "email address of the owner")
 	f.StringSliceVar(&request.Groups, "group", nil, "approver groups of the owner, repeatable or separated by commas")
 	f.StringSliceVar(&request.Scope, "scope", nil,
@@ -283,7 +284,8 @@ func tokenRevokeCommand(a *command.App) *cobra.Command {
 	var dismissClients bool
 	c := &cobra.Command{
 		Use: "revoke ID", Short: "Permanently revoke a token; its open streams end within seconds",
-		Long: `Permanently revoke a token, and name the clients that use it. Its open streams end within seconds.
+		Long: `Permanently revoke a token, and name the clients that use it. Its open streams end within seconds. The tokens that it
+has created stay valid, and are listed.
 
 An application or edge with a revoked token keeps serving its last flags, and gets no kills. While it keeps calling, hoist clients lists it
 as rejected, and --wait-for clients fails. If the callers are not yours, repeat the command with --dismiss-clients.`,

@@ -18,6 +18,7 @@ var expiryConsequences = map[model.TokenKind]string{
 	model.TokenTrigger:    "its alerts are rejected",
 	model.TokenEdge:       "its edges serve old flags, and get no kills",
 	model.TokenServer:     "its applications serve old flags, and get no kills",
+	model.TokenAdmin:      "its owner cannot use it, even to create a successor",
 	model.TokenBreakGlass: "it cannot kill flags",
 }
 

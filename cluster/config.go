@@ -43,7 +43,8 @@ type Config struct {
 	// GossipKey encrypts gossip and the peer port. All servers share it, and it has 16, 24 or 32 bytes. It is required for non-loopback
 	// addresses unless Insecure is set.
 	GossipKey       []byte
-	Insecure        bool                  // allow non-loopback addresses without a key
+	DefaultKey      func() []byte         // if not nil, supplies a key where GossipKey is empty; see keyring.configuredKey
+	Insecure        bool                  // use no default key, and allow non-loopback addresses without a key
 	Join            []string              // gossip addresses of servers of the cluster to join
 	DialVia         map[string]string     // maps a member's peer or gossip address to the address to dial instead, for example behind NAT
 	BootstrapExpect int                   // number of servers that create a new cluster together; 0: only join an existing one
@@ -248,9 +249,6 @@ func (c *Config) checkNetwork() error {
 
 // standalone reports whether the node runs without a network, as in `hoist dev`.
 func (c *Config) standalone() bool { return c.PeerAddr == "" && c.Hooks.Network == nil }
-
-// insecure reports whether any process that can reach the ports can join the cluster.
-func (c *Config) insecure() bool { return !c.standalone() && len(c.GossipKey) == 0 }
 
 func isUnspecified(host string) bool {
 	ip, err := netip.ParseAddr(host)

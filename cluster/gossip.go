@@ -62,7 +62,7 @@ func openGossip(n *Node) error {
 	if err != nil {
 		return err
 	}
-	if n.cfg.insecure() && n.cfg.Hooks.Network == nil {
+	if n.isKeyless() && n.cfg.Hooks.Network == nil {
 		n.log.Warn(
 			"no gossip key is set: any process that can connect to the peer and gossip ports can join the cluster; set the same gossip key on every server",
 		)

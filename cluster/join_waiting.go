@@ -52,6 +52,10 @@ func (n *Node) Waiting() string {
 	text := n.joining.waitingFor()
 	if silent := n.joining.contacts.unresponsive(n.joining.unreachedSeeds()); len(silent) > 0 {
 		text += "; no response from " + strings.Join(silent, ", ")
+		if len(n.cfg.GossipKey) == 0 && !n.isKeyless() {
+			text += " (if they are running, they lack this server's generated key: " +
+				"set gossip_key_file to theirs, or insecure if they have none)"
+		}
 	}
 	return text
 }

@@ -21,7 +21,7 @@ import (
 	"github.com/hoistflags/hoist/fsm/model"
 )
 
-// keyringFile stores the keys after the first change. Until then, Config.GossipKey is the only key.
+// keyringFile stores the keys after the first change. Until then, the configured key is the only key.
 const keyringFile = "keyring.json"
 
 // keyring holds the keys that encrypt traffic between servers. Key rotation has three steps, and each must complete on all servers before
@@ -34,6 +34,8 @@ type keyring struct {
 	node   *Node
 	gossip *memberlist.Keyring // nil without encryption
 	peers  *peer.Keys          // nil without encryption
+
+	wasAlone bool // the stored data is that of a cluster of only this server; set before open
 
 	mu      sync.Mutex
 	saved   savedKeys
@@ -55,9 +57,9 @@ func KeyID(key []byte) string {
 // open loads the saved keyring. A configured key that the keyring has never held replaces it, because that means that an operator stopped
 // all servers and gave them a new key. A removed key is not reinstated by a stale configuration file.
 func (k *keyring) open() error {
-	configured := k.node.cfg.GossipKey
+	configured, err := k.configuredKey()
 	if len(configured) == 0 {
-		return nil
+		return err
 	}
 	k.saved = savedKeys{Keys: []string{hex.EncodeToString(configured)}}
 	data, err := storage.ReadOptional(k.node.stores.Files, keyringFile)

@@ -160,7 +160,11 @@ func (s startup) loadState() error {
 		s.freshness.prove(s.freshness.startedAt.Add(-max(time.Since(time.UnixMilli(p.Current)), 0)))
 	}
 	s.progress.savedAge = p.Current
-	s.machine.configuration, s.machine.flushArchives = s.onConfiguration, s.archives.flush
+	s.machine.flushArchives, s.keyring.wasAlone = s.archives.flush, false
+	s.machine.configuration = func(index uint64, c raft.Configuration) {
+		s.keyring.wasAlone = len(c.Servers) == 1 && includes(c.Servers, s.id())
+		s.onConfiguration(index, c)
+	}
 	s.machine.beforeRestore = func() { s.quota.warnBeforeLoad() }
 	start := time.Now()
 	measured := s.quota.warnBeforeLoad()
@@ -188,6 +192,7 @@ func (s startup) loadState() error {
 	if err := s.progress.recordRelease(p); err != nil {
 		return err
 	}
+	s.machine.configuration = s.onConfiguration
 	// Install these hooks only now: the replayed entries were marked before they were first served.
 	s.machine.mark, s.machine.applied = s.stores.Mark, func(index, term uint64) {
 		s.terms.announcer.recordApplied(index, term)

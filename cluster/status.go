@@ -75,7 +75,7 @@ func (n *Node) Status() Status {
 	s := Status{
 		ClusterID: n.clusterID(), ClusterName: n.cfg.ClusterName, NodeID: n.id(), NodeName: n.cfg.NodeName,
 		Leader: leader, Term: n.raft().CurrentTerm(), Commit: n.raft().CommitIndex(), Applied: state.Index(),
-		Epoch: state.Epoch(), Age: n.Age(), Insecure: n.cfg.insecure(), RecentElections: n.runner.elections.count(time.Now()),
+		Epoch: state.Epoch(), Age: n.Age(), Insecure: n.isKeyless(), RecentElections: n.runner.elections.count(time.Now()),
 		SnapshotError: n.machine.verifier.lastFailure(), UnloadableSnapshot: n.stores.UnloadableSnapshot(),
 	}
 	if n.network != nil {

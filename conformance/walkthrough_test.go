@@ -85,6 +85,7 @@ func TestWalkthrough_ProductionInstallationSatisfiesDoctor(t *testing.T) {
 	t.Cleanup(receiver.Close)
 	s := startReaderShell(t)
 	page := strings.NewReplacer("10.0.0.", "127.0.0.", " -o hoist", "", " -g hoist", "", "/etc/hoist", "etc/hoist", "/var/", "var/",
+		"sudo ", "",
 		"http://prometheus.example.com:9090", receiver.URL, "https://hooks.slack.com", receiver.URL,
 	).Replace(pageSection(t, s.readPage("docs/operations/install.md"), "## Three servers"))
 	s.mustRun(`PATH=$PWD/bin:$PATH && mkdir files && cd files

@@ -87,15 +87,3 @@ func TestMetrics_UnauthenticatedCallersCreateNoSeries(t *testing.T) {
 	require.NotContains(t, apitest.Do(t, http.MethodGet, web.URL+"/metrics", "").Body, "Invented")
 	require.Equal(t, http.StatusNotFound, a.Status, a.Body)
 }
-
-// Behind a proxy on the server's machine, every caller appears to be local.
-func TestBootstrap_RejectedCallWritesNothing(t *testing.T) {
-	n := apitest.NewNode(t)
-	web, _ := apitest.StartServer(t, n, apitest.WithAuth)
-	first := apitest.Post(t, web.URL+"/hoist.v1.TokenService/Bootstrap", "{}")
-	require.Equal(t, http.StatusOK, first.Status, first.Body)
-	before := n.Store.State().Index()
-	second := apitest.Post(t, web.URL+"/hoist.v1.TokenService/Bootstrap", "{}")
-	require.Contains(t, second.Body, "the first token was made already")
-	require.Equal(t, before, n.Store.State().Index())
-}

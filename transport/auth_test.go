@@ -136,14 +136,14 @@ func TestAuth_RateLimitsDenialLog(t *testing.T) {
 
 func TestTokenService_Bootstrap(t *testing.T) {
 	n := apitest.NewNode(t)
-	web, _ := apitest.StartServer(t, n, apitest.WithAuth)
+	web, secret := startWithBootstrapSecret(t, n)
 	calls, err := client.OpenServices(client.ServicesConfig{Address: web.URL})
 	require.NoError(t, err)
-	seed := []byte(strings.Repeat("s", 32))
+	seed, proof := []byte(strings.Repeat("s", 32)), secret.Value()
 	write := &hoistv1.WriteOptions{RequestId: "first"}
-	first, err := calls.Tokens.Bootstrap(t.Context(), &hoistv1.BootstrapTokenRequest{Seed: seed, Write: write})
+	first, err := calls.Tokens.Bootstrap(t.Context(), &hoistv1.BootstrapTokenRequest{Secret: proof, Seed: seed, Write: write})
 	require.NoError(t, err)
-	again, err := calls.Tokens.Bootstrap(t.Context(), &hoistv1.BootstrapTokenRequest{Seed: seed, Write: write})
+	again, err := calls.Tokens.Bootstrap(t.Context(), &hoistv1.BootstrapTokenRequest{Secret: proof, Seed: seed, Write: write})
 	require.NoError(t, err, "the answer was lost, the token is not")
 	require.True(t, again.GetReceipt().GetReplayed())
 	require.Equal(t, first.GetSecret(), again.GetSecret())

@@ -16,6 +16,7 @@ import (
 
 	"github.com/hoistflags/hoist/fsm"
 	"github.com/hoistflags/hoist/fsm/model"
+	"github.com/hoistflags/hoist/internal/system/bootstrap"
 	"github.com/hoistflags/hoist/transport/auth"
 	"github.com/hoistflags/hoist/transport/decision"
 	"github.com/hoistflags/hoist/transport/internal/clients"
@@ -61,6 +62,8 @@ type Config struct {
 
 	// Registry receives the metrics and backs /metrics. If it is nil, a new registry is used.
 	Registry *prometheus.Registry
+	// Bootstrap is the secret that creates the first token, or replaces a lost one. If it is nil, that requires NoAuth.
+	Bootstrap *bootstrap.Secret
 	// OpenMetrics serves all metrics without a token, for development.
 	OpenMetrics bool
 	// NoAuth disables authentication and trusts the identity headers. The caller must ensure that only the local machine can reach the
@@ -167,6 +170,7 @@ func NewCore(cfg Config) (*Server, error) {
 		Clients:            s.clients,
 		Notifications:      cfg.Notifications,
 		SignOn:             cfg.SignOn,
+		Bootstrap:          cfg.Bootstrap,
 		Store:              cfg.Store,
 		Node:               cfg.Node,
 		Source:             s.source,

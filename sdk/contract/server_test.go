@@ -38,7 +38,8 @@ func (s *server) url() string { return "http://" + s.addresses[0] }
 func (s *server) launch(t *testing.T, options ...string) *syncBuffer {
 	var log syncBuffer
 	s.process = exec.Command(hoistBinary(), "server", "--disk-ballast=0", "--stop-with-stdin", "--data-dir", s.dir,
-		"--http", s.addresses[0], "--peer", s.addresses[1], "--gossip", s.addresses[2])
+		"--http", s.addresses[0], "--peer", s.addresses[1], "--gossip", s.addresses[2],
+		"--insecure") // the servers have separate homes, and so would generate separate keys
 	s.process.Args = append(s.process.Args, options...)
 	s.process.Env, s.process.Stderr = []string{"HOME=" + s.dir}, &log
 	_, err := s.process.StdinPipe() // stops the process if the harness dies

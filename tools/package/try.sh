@@ -72,10 +72,10 @@ stop_server() {
 	server=''
 }
 
-# runbook WORDS reads the last command of the runbooks with these words into the array "command", without sudo and with a free port.
+# runbook WORDS reads the last command of the runbooks with these words into the array "command", without sudo and with the server's address.
 runbook() {
 	read -ra command < <(grep "^sudo .*hoist $1" docs/operations/runbooks.md | tail -1 |
-		sed -E 's/^sudo (-u hoist )?//; s|https://127.0.0.1:7700|'"$HOIST_ADDR"'|; s/:7700$/:0/')
+		sed -E 's/^sudo (-u hoist )?//; s|https://127.0.0.1:7700|'"$HOIST_ADDR"'|')
 }
 
 echo "-- start it as the unit does"
@@ -99,13 +99,10 @@ runbook doctor
 runbook 'cluster recover'
 "${as_hoist[@]}" "${command[@]}" --yes >/dev/null 2>&1 || fail "the recovery fails"
 unset HOIST_TOKEN
-runbook server
-start_server "${command[@]}"
-runbook 'token create'
+start_server "${start[@]}"
+runbook 'token recover'
 HOIST_TOKEN=$("${command[@]}")
 export HOIST_TOKEN
-stop_server
-start_server "${start[@]}"
 hoist env unfreeze --whole cluster
 
 echo "-- start an edge as its unit does, with the example of edge.env"

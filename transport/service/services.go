@@ -15,6 +15,7 @@ import (
 	"connectrpc.com/connect"
 
 	"github.com/hoistflags/hoist/fsm"
+	"github.com/hoistflags/hoist/internal/system/bootstrap"
 	"github.com/hoistflags/hoist/transport/api/hoist/v1/hoistv1connect"
 	"github.com/hoistflags/hoist/transport/auth"
 	"github.com/hoistflags/hoist/transport/internal/clients"
@@ -52,9 +53,10 @@ type Config struct {
 	Memory             *limit.Memory              // nil: a separate memory budget
 	Version            string                     // build version, for the cluster status
 
-	Notifications Notifications  // nil: notification targets cannot be created
-	Logger        *slog.Logger   // nil: nothing is logged
-	SignOn        *signon.Config // nil: single sign-on is off
+	Notifications Notifications     // nil: notification targets cannot be created
+	Logger        *slog.Logger      // nil: nothing is logged
+	SignOn        *signon.Config    // nil: single sign-on is off
+	Bootstrap     *bootstrap.Secret // nil: the first token cannot be created
 }
 
 // Services provides the management API over Connect and REST.
@@ -132,7 +134,7 @@ func (s *Services) Connect(common ...connect.HandlerOption) []Mounted {
 		newMounted(hoistv1connect.NewPromotionServiceHandler(promotionService{h, ops.Changes}, common...)),
 		newMounted(hoistv1connect.NewScheduleServiceHandler(scheduleService{h, ops.Schedules}, common...)),
 		newMounted(hoistv1connect.NewTokenServiceHandler(tokenService{
-			h, ops.Tokens, ops.Triggers, TokenFeed{s.cfg.Auth, s.cfg.Source, s.cfg.Streams}, s.cfg.TokenUse, s.cfg.Admin,
+			h, ops.Tokens, ops.Triggers, TokenFeed{s.cfg.Auth, s.cfg.Source, s.cfg.Streams}, s.cfg.TokenUse, s.cfg.Admin, s.cfg.Bootstrap,
 		}, common...)).
 			withStreams(hoistv1connect.TokenServiceFollowProcedure),
 		newMounted(hoistv1connect.NewSessionServiceHandler(s.Sessions(), common...)),

@@ -2,17 +2,14 @@ package service
 
 import (
 	"context"
-	"net"
-	"net/http"
-	"net/netip"
 	"strings"
 	"time"
 
 	"connectrpc.com/connect"
 	"google.golang.org/protobuf/types/known/timestamppb"
 
-	"github.com/hoistflags/hoist/fsm"
 	"github.com/hoistflags/hoist/fsm/model"
+	"github.com/hoistflags/hoist/internal/system/bootstrap"
 	hoistv1 "github.com/hoistflags/hoist/transport/api/hoist/v1"
 	"github.com/hoistflags/hoist/transport/auth"
 	"github.com/hoistflags/hoist/transport/internal/operations"
@@ -32,15 +29,14 @@ type tokenService struct {
 	feed     TokenFeed
 	use      *tokenuse.Tracker // may be nil
 	cluster  ClusterAdmin      // may be nil
+	secret   *bootstrap.Secret // may be nil
 }
 
-// Bootstrap creates the first token. It accepts only local callers, because otherwise the first client to reach a new cluster would own it.
+// Bootstrap needs no token. The caller's address proves nothing either, because proxies connect from the server's machine.
 func (s tokenService) Bootstrap(ctx context.Context, r *hoistv1.BootstrapTokenRequest) (*hoistv1.TokenSecret, error) {
 	info, ok := connect.CallInfoForHandlerContext(ctx)
-	// a local browser can run a page from any site
-	if !ok || !isLocalPeer(ctx, info.Peer().Addr) || info.RequestHeader().Get("Origin") != "" {
-		return nil, &model.Error{Kind: model.KindDenied, Op: fsm.BootstrapToken{}.Verb(), Target: "the cluster",
-			Detail: "the first token must be created on a server's machine; run `hoist token bootstrap` there"}
+	if !ok {
+		return nil, &model.Error{Kind: model.KindInternal, Detail: "the call has no headers"}
 	}
 	caller, err := s.auth.Anonymous(info.RequestHeader())
 	if err != nil {
@@ -50,25 +46,7 @@ func (s tokenService) Bootstrap(ctx context.Context, r *hoistv1.BootstrapTokenRe
 	if err != nil {
 		return nil, err
 	}
-	return s.ops.Bootstrap(ctx, req, r)
-}
-
-// isLocalPeer reports whether peer is a loopback address or the address on which the server accepted the connection. The latter occurs when
-// a local command connects to the machine's external address.
-func isLocalPeer(ctx context.Context, peer string) bool {
-	remote, err := netip.ParseAddrPort(peer)
-	if err != nil {
-		return peer == "pipe" // in-process connection
-	}
-	if remote.Addr().Unmap().IsLoopback() {
-		return true
-	}
-	local, ok := ctx.Value(http.LocalAddrContextKey).(net.Addr)
-	if !ok {
-		return false
-	}
-	own, err := netip.ParseAddrPort(local.String())
-	return err == nil && own.Addr().Unmap() == remote.Addr().Unmap()
+	return s.ops.Bootstrap(ctx, req, r, s.secret)
 }
 
 func (s tokenService) Create(ctx context.Context, r *hoistv1.CreateTokenRequest) (*hoistv1.TokenSecret, error) {

@@ -106,8 +106,8 @@ topologySpreadConstraints: []
 priorityClassName: ""
 
 recovery:
-  # Installs Jobs for each server's volume: doctor, preview and recover for a quorum loss, and token for a lost first token. They are
-  # suspended CronJobs, which run only when you start one. Follow docs/operations/runbooks.md.
+  # Installs Jobs for each server's volume: doctor, preview and recover for a quorum loss. They are suspended CronJobs, which run
+  # only when you start one. Follow docs/operations/runbooks.md.
   enabled: false
 
 # Read-only relays: docs/operations/edge.md. Of the values above, only image, drainSeconds, forceRestart, metricsPort and

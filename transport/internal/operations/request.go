@@ -25,7 +25,7 @@ type Request struct {
 	CopiesMissing bool // a put has the stored `missing` only because it edits a copy; see fsm.Environment.CompleteSplits
 
 	fingerprint []byte
-	anonymous   bool // no token is required, because the first token is being created
+	anonymous   bool // no token is required, because the caller has the bootstrap secret
 
 	changeNotes *string // notes for the approvers if the write becomes a change request; set by the command builder, and may be nil
 

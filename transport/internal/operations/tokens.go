@@ -18,21 +18,6 @@ import (
 // Tokens holds the operations on tokens. It generates the secrets; the log and the state hold only their hashes.
 type Tokens struct{ *writer }
 
-// Bootstrap creates the first token. It needs no token, so the protocol must check that the caller is local.
-func (tokens Tokens) Bootstrap(ctx context.Context, req Request, r *hoistv1.BootstrapTokenRequest) (*hoistv1.TokenSecret, error) {
-	req.anonymous = true
-	text, id, digest, err := newSecret(model.TokenAdmin, r.GetSeed())
-	if err != nil {
-		return nil, err
-	}
-	state := tokens.store.State()
-	// the call will fail; a dry run keeps unauthenticated callers out of the log
-	if _, again := state.Token(id); state.Bootstrapped() && !again {
-		req.Options = &hoistv1.WriteOptions{RequestId: req.Options.GetRequestId(), DryRun: true}
-	}
-	return tokens.issueToken(ctx, req, text, fixedCommand(fsm.BootstrapToken{ID: id, Digest: digest, Owner: cmp.Or(r.GetOwner(), "admin")}))
-}
-
 // Create creates a token. The secret is returned in the response and is never stored.
 func (tokens Tokens) Create(ctx context.Context, req Request, r *hoistv1.CreateTokenRequest) (*hoistv1.TokenSecret, error) {
 	text, id, digest, err := newSecret(model.TokenKind(r.GetKind()), r.GetSeed())

@@ -66,7 +66,7 @@ func TestTokenCreate_RetryWithSeedReturnsSameSecret(t *testing.T) {
 	r.Seed = r.GetSeed()[1:]
 	_, err = f.Tokens.Create(t.Context(), f.request(f.admin), r)
 	requireRejected(t, err, model.KindMalformed, "32 random bytes")
-	_, err = f.Tokens.Bootstrap(t.Context(), f.request(auth.Caller{}), &hoistv1.BootstrapTokenRequest{Seed: r.GetSeed()})
+	_, err = f.Tokens.Bootstrap(t.Context(), f.request(auth.Caller{}), &hoistv1.BootstrapTokenRequest{Seed: r.GetSeed()}, nil)
 	requireRejected(t, err, model.KindMalformed, "32 random bytes")
 }
 
@@ -74,7 +74,7 @@ func TestTokenBootstrap_SecondCallDoesNotReachLog(t *testing.T) {
 	t.Parallel()
 	f := newFixture(t)
 	caller := auth.Caller{Tenant: dev.Tenant, Actor: model.Actor{Kind: model.ActorAnonymous}}
-	_, err := f.Tokens.Bootstrap(t.Context(), f.request(caller), &hoistv1.BootstrapTokenRequest{})
+	_, err := f.Tokens.Bootstrap(t.Context(), f.request(caller), &hoistv1.BootstrapTokenRequest{}, nil)
 	require.ErrorContains(t, err, "token.bootstrap")
 	require.Empty(t, f.node.proposals)
 }

@@ -8,6 +8,7 @@ import (
 
 	"github.com/hoistflags/hoist/fsm/model"
 	"github.com/hoistflags/hoist/internal/format/phrase"
+	"github.com/hoistflags/hoist/internal/system/bootstrap"
 )
 
 var (
@@ -35,7 +36,7 @@ func FromError(e *model.Error) Problem {
 	if specific, ok := errors.AsType[Problem](e.Err); ok {
 		p.Code, p.At = specific.Code, specific.At
 	}
-	if target := objectOf(e); target.Environment != "" {
+	if target := objectOf(e); target.Environment != "" || target.Object == bootstrap.ObjectKind {
 		p = p.About(target.Object, target.Key)
 	}
 	return p

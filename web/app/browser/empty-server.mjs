@@ -1,6 +1,6 @@
 // Starts `hoist server` without data, beside mocks of Slack and Prometheus.
 import { randomBytes } from "node:crypto";
-import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
+import { mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { createServer } from "node:http";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
@@ -51,7 +51,8 @@ export async function startEmptyServer(t) {
     return { ok: response.ok, ...(await response.json()) };
   };
   // With a fixed seed and request ID, every attempt returns the same token.
-  const bootstrap = { seed: randomBytes(32).toString("base64"), write: { requestId: "first-token" } };
+  const secret = readFileSync(join(dir, "data", "bootstrap.secret"), "utf8");
+  const bootstrap = { secret, seed: randomBytes(32).toString("base64"), write: { requestId: "first-token" } };
   const token = await eventually("the first token", async () => (await post("/hoist.v1.TokenService/Bootstrap", bootstrap)).secret);
   return { url, token, mocks, post };
 }

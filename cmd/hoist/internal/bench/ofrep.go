@@ -124,7 +124,7 @@ func (o *evaluationOptions) open(ctx context.Context, a *command.App) (endpoint,
 		Environment: remote.DefaultEnvironment,
 	}
 	// requests carry a token, so authentication is included in the measurement
-	created, err := command.MakeTokens(ctx, w, command.NewSeed())
+	created, err := command.MakeTokens(ctx, w, command.NewSeed(), running.BootstrapSecret())
 	var n *remote.Node
 	if err == nil {
 		w.Token = created.Admin

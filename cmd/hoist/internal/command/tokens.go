@@ -8,10 +8,14 @@ import (
 	"crypto/rand"
 	"crypto/sha256"
 	"io"
+	"strings"
 	"time"
 
+	"github.com/hoistflags/hoist/cmd/hoist/internal/failure"
 	"github.com/hoistflags/hoist/cmd/hoist/internal/remote"
+	"github.com/hoistflags/hoist/internal/system/bootstrap"
 	hoistv1 "github.com/hoistflags/hoist/transport/api/hoist/v1"
+	"github.com/hoistflags/hoist/transport/client"
 )
 
 // Tokens holds the tokens that dev and demo create, one per kind.
@@ -27,16 +31,14 @@ type Tokens struct {
 func (t *Tokens) Lines() string { return t.Admin + "\n" + t.Server + "\n" + t.Client + "\n" }
 
 // MakeTokens waits for a leader, bootstraps the first token of a new cluster, and uses it to create the others. The same seed yields the
-// same tokens, so an in-memory server can recreate them after a restart.
-func MakeTokens(ctx context.Context, w remote.Target, seed []byte) (*Tokens, error) {
+// same tokens, so an in-memory server can recreate them after a restart. If secret is empty, it is read from the server's file.
+func MakeTokens(ctx context.Context, w remote.Target, seed []byte, secret string) (*Tokens, error) {
 	n, err := remote.Dial(w)
 	if err != nil {
 		return nil, err
 	}
 	app := &App{Timeout: 30 * time.Second, Stderr: io.Discard, Stdout: io.Discard}
-	first, err := SendAwaitingLeader(ctx, app, func(ctx context.Context, o *hoistv1.WriteOptions) (*hoistv1.TokenSecret, error) {
-		return n.Tokens.Bootstrap(ctx, &hoistv1.BootstrapTokenRequest{Seed: deriveSeed(seed, "admin"), Write: o})
-	})
+	first, err := Bootstrap(ctx, app, n, &hoistv1.BootstrapTokenRequest{Seed: deriveSeed(seed, "admin"), Secret: secret})
 	if err != nil {
 		return nil, err
 	}
@@ -66,6 +68,26 @@ func MakeTokens(ctx context.Context, w remote.Target, seed []byte) (*Tokens, err
 		*into = made.GetSecret()
 	}
 	return out, nil
+}
+
+// Bootstrap sends a request for an admin token, and waits for a cluster that is starting. If the server names the file with its secret,
+// Bootstrap reads that and repeats the request.
+func Bootstrap(ctx context.Context, a *App, n *remote.Node, r *hoistv1.BootstrapTokenRequest) (*hoistv1.TokenSecret, error) {
+	call := func(ctx context.Context, o *hoistv1.WriteOptions) (*hoistv1.TokenSecret, error) {
+		r.Write = o
+		return n.Tokens.Bootstrap(ctx, r)
+	}
+	created, err := SendAwaitingLeader(ctx, a, call)
+	detail := client.Info(err).GetDetail()
+	if detail.GetCode() != bootstrap.ErrorCode {
+		return created, err
+	}
+	r.Secret, err = bootstrap.Read(strings.TrimPrefix(detail.GetObject(), bootstrap.ObjectKind+"/"))
+	if err != nil {
+		return nil, &failure.Error{Code: failure.ExitDenied, Message: "cannot read the server's secret: " + err.Error(),
+			Try: "run this on the server's machine or in its container, as the server's user or with sudo"}
+	}
+	return SendAwaitingLeader(ctx, a, call)
 }
 
 // NewSeed returns the random bytes from which a token is derived. The client generates them, so that a retry after a lost response returns

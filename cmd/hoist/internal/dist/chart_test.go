@@ -188,8 +188,8 @@ func TestChart_FollowsRunbooks_Long(t *testing.T) {
 		return k.container(t, k.objects["CronJob/"+name].Spec.JobTemplate.Spec.Template, name+"-x7k2p", addresses[9:])
 	}
 	i := installation{
-		doctor: job("doctor"), preview: job("preview"), recovery: job("recover"), token: job("token"),
-		tokenCommands: documented(t, "kubectl exec job/flags-hoist-token-0 -- hoist "),
+		doctor: job("doctor"), preview: job("preview"), recovery: job("recover"),
+		recoverToken: documented(t, "kubectl exec flags-hoist-0 -- hoist token recover ")[0],
 		edge: func(token string) (container, []string) {
 			k.secretEnv = map[string]string{"edge/token": token}
 			edge := k.container(t, k.objects["StatefulSet/flags-hoist-edge"].Spec.Template, "flags-hoist-edge-0", addresses[12:])
@@ -213,7 +213,7 @@ func TestChart_RendersNothingThatStartsAJob_Long(t *testing.T) {
 		require.Equal(t, o, with[name], "installing the Jobs restarts no server")
 		delete(with, name)
 	}
-	require.Len(t, with, 3*4)
+	require.Len(t, with, 3*3)
 	for name, o := range with {
 		job := o.Spec.JobTemplate.Spec
 		require.Equal(t, "CronJob", o.Kind)
@@ -228,7 +228,8 @@ func TestChart_RendersNothingThatStartsAJob_Long(t *testing.T) {
 
 func TestChart_ConnectsEdgesToTheirUpstream_Long(t *testing.T) {
 	const edge = "enabled: true, environments: [a, b], tokenSecret: edge, tls: {enabled: false}"
-	const common = "edge --http=0.0.0.0:7710 --data-dir=/var/lib/hoist --upstream=%s --env=a,b --drain-time=15s %s"
+	const common = "edge --http=0.0.0.0:7710 --metrics-http=0.0.0.0:7703 " +
+		"--data-dir=/var/lib/hoist --upstream=%s --env=a,b --drain-time=15s %s"
 	const service = "://flags-hoist.default.svc:7700"
 	for values, args := range map[string]string{
 		"{tls: {enabled: false}, edge: {" + edge + "}}": fmt.Sprintf(common, "http"+service, "--insecure-token"),

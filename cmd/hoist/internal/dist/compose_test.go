@@ -34,6 +34,9 @@ func TestComposeFile_FollowsRunbooks_Long(t *testing.T) {
 	dir := t.TempDir()
 	replacements := []string{"/etc/hoist", filepath.Join(dir, "certificates"), "edge:7710", addresses[9], "127.0.0.1:7700", addresses[0],
 		"/run/secrets/gossip_key", hoisttest.WriteTempFile(t, "gossip.key", strings.Repeat("0f", 32))}
+	for _, host := range []string{"node-1", "node-2", "node-3", "edge"} {
+		replacements = append(replacements, host+":7703", "127.0.0.1:0")
+	}
 	for n, address := range addresses[:9] {
 		replacements = append(replacements, fmt.Sprintf("node-%d:770%d", n/3+1, n%3), address)
 	}
@@ -55,12 +58,11 @@ func TestComposeFile_FollowsRunbooks_Long(t *testing.T) {
 	offline := documented(t, "docker compose run --rm node-1 ")
 	require.Len(t, offline, 3)
 	installation{
-		servers:       []container{service("node-1", "server"), service("node-2", "server"), service("node-3", "server")},
-		doctor:        service("node-1", offline[0]...),
-		preview:       service("node-1", offline[1]...),
-		recovery:      service("node-1", append(offline[2], "--yes")...), // an operator confirms at the terminal
-		token:         service("node-1", documented(t, "docker compose run --rm --detach --name hoist-token node-1 ")[0]...),
-		tokenCommands: documented(t, "docker exec hoist-token hoist "),
+		servers:      []container{service("node-1", "server"), service("node-2", "server"), service("node-3", "server")},
+		doctor:       service("node-1", offline[0]...),
+		preview:      service("node-1", offline[1]...),
+		recovery:     service("node-1", append(offline[2], "--yes")...), // an operator confirms at the terminal
+		recoverToken: documented(t, "docker compose exec node-1 hoist token recover ")[0],
 		edge: func(token string) (container, []string) {
 			edge := service("edge", file.Services["edge"].Command...)
 			edge.env = append(edge.env, "HOIST_TOKEN="+token)

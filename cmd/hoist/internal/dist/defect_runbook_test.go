@@ -96,10 +96,11 @@ func awaitCurrent(t *testing.T, machines []*machine) {
 func startMachines(t *testing.T) (machines []*machine) {
 	addresses, err := freeport.Addresses(9)
 	require.NoError(t, err)
+	key := hoisttest.WriteTempFile(t, "gossip.key", strings.Repeat("0f", 32))
 	for n := range 3 {
 		m := &machine{api: "http://" + addresses[n], container: container{dataDir: filepath.Join(t.TempDir(), "hoist")}}
 		m.localize = strings.NewReplacer("/var/lib/hoist", m.dataDir).Replace
-		m.env = []string{plantDefectsVariable + "=1", "HOIST_ADDR=" + m.api, "HOIST_ENV=dev"}
+		m.env = []string{plantDefectsVariable + "=1", "HOIST_ADDR=" + m.api, "HOIST_ENV=dev", "HOIST_SERVER__GOSSIP_KEY_FILE=" + key}
 		m.args = []string{
 			"server",
 			"--stop-with-stdin",

@@ -77,9 +77,9 @@ func documented(t *testing.T, prefix string) (commands [][]string) {
 
 // installation is a cluster of three servers with TLS, and what its runbooks start on the first server's volume.
 type installation struct {
-	servers                          []container
-	doctor, preview, recovery, token container
-	tokenCommands                    [][]string // run in the token container; the last one prints the token
+	servers                   []container
+	doctor, preview, recovery container
+	recoverToken              []string // the options of "hoist token recover"
 	// edge returns the edge for a token, and the options with which a client connects to it.
 	edge func(token string) (container, []string)
 }
@@ -109,17 +109,7 @@ func (i installation) followRunbooks(t *testing.T) {
 	asAdmin(0, "flag", "create", "checkout", "-e", "production", "--enabled")
 
 	lost := token
-	stops[0]()
-	log, stop := i.token.start(t)
-	for _, args := range i.tokenCommands {
-		token = i.token.run(t, args...)
-	}
-	stop()
-	require.Contains(t, log.String(), `"msg":"serving"`)
-	require.NotContains(t, log.String(), token)
-	require.Error(t, i.servers[1].command(t, "cluster", "members").Run(), "the other servers require a token")
-	_, stops[0] = i.servers[0].start(t)
-	i.servers[0].run(t, "health", "--current", "--wait", "--timeout", "60s")
+	token = i.servers[0].run(t, append([]string{"token", "recover"}, i.recoverToken...)...)
 	i.servers[0].run(t, "token", "list", "--token", lost)
 	revoke := documented(t, "hoist token revoke ID ")[0]
 	asAdmin(0, append([]string{"token", "revoke", strings.Split(lost, "_")[2]}, revoke...)...)

@@ -114,7 +114,7 @@ func allCaughtUp(ctx context.Context, children []*Server) bool {
 
 // MakeTokens bootstraps the tokens of a new cluster and configures each server's client with them.
 func MakeTokens(ctx context.Context, children []*Server) (*command.Tokens, error) {
-	made, err := command.MakeTokens(ctx, children[0].Node.Target, command.NewSeed())
+	made, err := command.MakeTokens(ctx, children[0].Node.Target, command.NewSeed(), "")
 	if err != nil {
 		for _, c := range children {
 			err = errors.Join(err, c.Alive())

@@ -89,7 +89,7 @@ func (s *Server) Start() error {
 	if s.Cgroup != "" { // join it first, because the server reads its limits at startup
 		cmd = exec.Command("sh", append([]string{"-c", `echo $$ > "$0/cgroup.procs" && exec "$@"`, s.Cgroup}, cmd.Args...)...)
 	}
-	cmd.Env = s.Variables
+	cmd.Env = append([]string{"XDG_CONFIG_HOME=" + filepath.Dir(s.Dir)}, s.Variables...) // the servers share their gossip key there
 	process, err := launcher.Start(cmd, s.logPath())
 	if err != nil {
 		return fmt.Errorf("starting %s: %w", s.Name, err)

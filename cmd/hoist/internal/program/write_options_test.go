@@ -19,7 +19,7 @@ func TestCommands_WritesHaveTheirOptions(t *testing.T) {
 	// These do not write to the replicated state of an environment. A name covers its subcommands, and a last word every noun.
 	withoutOptions := []string{"list", "get", "history", "status", "watch", "diff", "drift", "explain", "replay", "stale", "plan", "export",
 		"eval", "audit", "clients", "health", "doctor", "ui", "login", "logout", "cluster", "bench", "operator", "token bootstrap",
-		"token show", "whoami", "context",
+		"token recover", "token show", "whoami", "context",
 		"flag usage", "flag refs", "flag manifest", "metric sources"}
 	// These write, but no policy rejects them, so they cannot be part of a change request.
 	alwaysDirect := []string{"env", "tenant", "token", "member", "metric", "change", "promotion", "experiment create", "experiment set",

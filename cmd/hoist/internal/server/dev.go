@@ -102,7 +102,7 @@ func runDev(ctx context.Context, a *command.App, d *devOptions, path string) err
 	if err != nil {
 		return err
 	}
-	forget, err := announce(ctx, a, running.Address(), d, files, &loaded)
+	forget, err := announce(ctx, a, running, d, files, &loaded)
 	defer forget() // also on error, since the token may already have been saved
 	if err != nil {
 		if closed := running.Close(); closed != nil {
@@ -116,13 +116,14 @@ func runDev(ctx context.Context, a *command.App, d *devOptions, path string) err
 // announce loads the files, and prints the greeting and the lines for scripts. forget deletes the token that was saved for the user's other
 // hoist commands.
 func announce(
-	ctx context.Context, a *command.App, addr string, d *devOptions, files *devFiles, loaded *atomic.Bool,
+	ctx context.Context, a *command.App, running *Instance, d *devOptions, files *devFiles, loaded *atomic.Bool,
 ) (forget func(), err error) {
 	forget = func() {}
+	addr := running.Address()
 	w := remote.Target{Addr: dialAddress(addr), Tenant: remote.DefaultTenant, Environment: remote.DefaultEnvironment}
 	made := &command.Tokens{}
 	if !d.insecure {
-		if made, err = d.tokens(ctx, w); err != nil {
+		if made, err = d.tokens(ctx, w, running.BootstrapSecret()); err != nil {
 			return forget, err
 		}
 		forget = remote.SaveToken(a.Variables, w.Addr, made.Admin)
@@ -157,14 +158,14 @@ func announce(
 
 // tokens returns the tokens for this run. An in-memory server gets new tokens unless --token-file is set. A server with a data directory
 // keeps the tokens of its first start, whose secrets are in a file next to the data, because the state holds only hashes.
-func (d *devOptions) tokens(ctx context.Context, w remote.Target) (*command.Tokens, error) {
+func (d *devOptions) tokens(ctx context.Context, w remote.Target, secret string) (*command.Tokens, error) {
 	switch {
 	case d.tokenFile != "":
-		return loadOrCreateTokens(ctx, w, d.tokenFile)
+		return loadOrCreateTokens(ctx, w, d.tokenFile, secret)
 	case d.dataDir != "":
-		return loadOrCreateTokens(ctx, w, filepath.Join(d.dataDir, "dev-tokens.yaml"))
+		return loadOrCreateTokens(ctx, w, filepath.Join(d.dataDir, "dev-tokens.yaml"), secret)
 	}
-	return command.MakeTokens(ctx, w, command.NewSeed())
+	return command.MakeTokens(ctx, w, command.NewSeed(), secret)
 }
 
 // loadFiles waits for a leader and loads the files. It states the effect only if a data directory already had flags, which the files may

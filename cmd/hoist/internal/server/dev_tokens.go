@@ -22,7 +22,7 @@ import (
 //	server: hst_srv_…
 //	client: hst_cli_…
 //	seed: 64 hex digits
-func loadOrCreateTokens(ctx context.Context, w remote.Target, path string) (*command.Tokens, error) {
+func loadOrCreateTokens(ctx context.Context, w remote.Target, path, secret string) (*command.Tokens, error) {
 	saved := &command.Tokens{}
 	data, err := os.ReadFile(path)
 	first := errors.Is(err, fs.ErrNotExist)
@@ -43,7 +43,7 @@ func loadOrCreateTokens(ctx context.Context, w remote.Target, path string) (*com
 	if err != nil || len(seed) != 32 {
 		return nil, failure.New("delete the file to get new tokens", "%s: invalid seed: expected 64 hex digits", path)
 	}
-	made, err := command.MakeTokens(ctx, w, seed)
+	made, err := command.MakeTokens(ctx, w, seed, secret)
 	if err != nil && !first && failure.From(err).Code == failure.ExitConflict { // the server still has them in its data directory
 		return saved, nil
 	}

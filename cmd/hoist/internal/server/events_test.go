@@ -148,7 +148,7 @@ func TestEvents_EdgeForwardsUpstream(t *testing.T) {
 	i.startCheckoutExperiment(t)
 	upstream := "http://" + i.Address()
 	tokens, err := command.MakeTokens(t.Context(), remote.Target{Addr: upstream, Tenant: remote.DefaultTenant, Environment: "dev"},
-		command.NewSeed())
+		command.NewSeed(), i.BootstrapSecret())
 	require.NoError(t, err)
 	hoisttest.Setenv(t, "HOIST_ADDR", upstream)
 	hoisttest.Setenv(t, "HOIST_TOKEN", tokens.Admin)

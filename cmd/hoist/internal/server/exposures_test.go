@@ -102,7 +102,7 @@ func TestExposures_PrerequisitesAndAttributesOnServerEdgeAndSDK(t *testing.T) {
 	}
 	upstream := "http://" + i.Address()
 	tokens, err := command.MakeTokens(t.Context(), remote.Target{Addr: upstream, Tenant: remote.DefaultTenant, Environment: "dev"},
-		command.NewSeed())
+		command.NewSeed(), i.BootstrapSecret())
 	require.NoError(t, err)
 	hoisttest.Setenv(t, "HOIST_ADDR", upstream)
 	hoisttest.Setenv(t, "HOIST_TOKEN", tokens.Admin)

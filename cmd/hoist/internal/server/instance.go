@@ -22,6 +22,7 @@ import (
 	"github.com/hoistflags/hoist/cmd/hoist/internal/timing"
 	"github.com/hoistflags/hoist/fsm"
 	"github.com/hoistflags/hoist/internal/admission/quota"
+	"github.com/hoistflags/hoist/internal/system/bootstrap"
 	"github.com/hoistflags/hoist/internal/system/certificate"
 	"github.com/hoistflags/hoist/transport"
 	hoistv1 "github.com/hoistflags/hoist/transport/api/hoist/v1"
@@ -68,6 +69,7 @@ type Instance struct {
 	api            *transport.Server
 	events         *events // event collector
 	listener       net.Listener
+	secret         *bootstrap.Secret
 	served         <-chan error // receives the error that stopped the API
 	stopController func()       // waits for the controller to exit
 	endTraces      func()       // flushes pending spans
@@ -126,6 +128,10 @@ func startComponents(ctx context.Context, early *transport.Listener, c Config) (
 	if err != nil {
 		return nil, err
 	}
+	secret, err := bootstrap.New(cfg.DataDir, cfg.Logger)
+	if err != nil {
+		return nil, errors.Join(err, node.Close())
+	}
 	if c.beforeServing != nil {
 		c.Cluster = cfg
 		c.beforeServing(ctx, node, &c)
@@ -152,11 +158,12 @@ func startComponents(ctx context.Context, early *transport.Listener, c Config) (
 		NoPreview: c.NoPreview, OpenMetrics: c.OpenMetrics, Loaded: c.Loaded, Debug: c.Debug,
 		NoFlagd: c.NoFlagd, NoUnleash: c.NoUnleash, Memory: memory, Peers: node, Notifications: c.Integrations, DataDir: cfg.DataDir,
 		NoEvaluationCounts: c.NoCounts, Traced: traced, TraceEvery: c.TraceEvery, Workloads: &c.Integrations.workloads,
+		Bootstrap: secret,
 	})
 	if err != nil {
 		return nil, errors.Join(err, events.Close(), node.Close())
 	}
-	i := &Instance{node: node, store: cfg.Store, api: api, events: events, endTraces: endTraces, logger: cfg.Logger}
+	i := &Instance{node: node, store: cfg.Store, api: api, events: events, endTraces: endTraces, logger: cfg.Logger, secret: secret}
 	// Every server runs a controller, which acts only while its node is the leader.
 	i.startController(cfg.Store, c.Integrations, meters, c.publicURL())
 	i.served = early.Open(api)
@@ -174,6 +181,9 @@ func auditArchiveOf(l *archive.Archive) service.Ledger {
 
 // Address returns the listen address of the API.
 func (i *Instance) Address() string { return i.listener.Addr().String() }
+
+// BootstrapSecret returns the secret with which this process can create the first token.
+func (i *Instance) BootstrapSecret() string { return i.secret.Value() }
 
 // announceBootstrap logs how to create the first token if the cluster has none. It waits for a linearizable read, because a server that
 // is catching up has no tokens either.

@@ -30,7 +30,7 @@ func TestKeyring_RotatesGossipKey(t *testing.T) {
 
 func TestKeyring_UnavailableWithoutGossipKey(t *testing.T) {
 	isolateConfig(t)
-	startServer(t, "--insecure-no-auth")
+	startServer(t, "--insecure-no-auth", "--insecure")
 	mustRun(t, "health", "--current", "--wait")
 	mustFail(t, failure.ExitConflict, "gossip_key_file", "cluster", "keyring", "list")
 }

@@ -165,7 +165,8 @@ func serve(ctx context.Context, a *command.App, s settings, reloadSettings func(
 			ClusterName: s.ClusterName, NodeName: s.NodeName, DataDir: s.DataDir, LogStore: storage.LogKind(s.LogStore),
 			PeerAddr: s.Peer, PeerAdvertise: s.PeerAdvertise, GossipAddr: s.Gossip, GossipAdvertise: s.GossipAdvertise,
 			APIAddr: s.HTTPAdvertise, GossipKey: key, Insecure: s.Insecure, Join: s.Join, BootstrapExpect: s.BootstrapExpect,
-			Profile: cluster.Profile(s.Profile), Logger: logger,
+			DefaultKey: func() []byte { return defaultGossipKey(a.Variables, logger) },
+			Profile:    cluster.Profile(s.Profile), Logger: logger,
 			DiskReserve: sizes.reserve, DiskBallast: sizes.ballast, DialVia: via, DowngradeWindow: window,
 			ArchiveRetention: retention, StateQuota: stateQuota,
 		}})
@@ -183,7 +184,7 @@ func serve(ctx context.Context, a *command.App, s settings, reloadSettings func(
 			r.reload(reloadSettings())
 		}
 	}()
-	if !s.InsecureNoAuth { // a server that is started to replace a lost token may lack the file
+	if !s.InsecureNoAuth { // a server that is started without authentication may lack the file
 		publisher := &bindingsPublisher{node: running.node, store: running.store, current: hooks.workloads.Load, logger: logger}
 		if s.DataDir != "" {
 			publisher.path = filepath.Join(s.DataDir, lastLoadFile)
@@ -213,14 +214,18 @@ func (s *settings) gossipKey() ([]byte, error) {
 	if s.GossipKeyFile == "" {
 		return nil, nil
 	}
-	data, err := os.ReadFile(s.GossipKeyFile)
+	return readGossipKey(s.GossipKeyFile)
+}
+
+func readGossipKey(path string) ([]byte, error) {
+	data, err := os.ReadFile(path)
 	if err != nil {
-		return nil, failure.New("openssl rand -hex 32 > "+s.GossipKeyFile, "gossip_key_file: %v", err)
+		return nil, failure.New("openssl rand -hex 32 > "+path, "gossip_key_file: %v", err)
 	}
 	key, err := hex.DecodeString(strings.TrimSpace(string(data)))
 	if err != nil || len(key) != 32 {
-		return nil, failure.New("openssl rand -hex 32 > "+s.GossipKeyFile,
-			"invalid gossip_key_file %s: expected 64 hex digits", s.GossipKeyFile)
+		return nil, failure.New("openssl rand -hex 32 > "+path,
+			"invalid gossip_key_file %s: expected 64 hex digits", path)
 	}
 	return key, nil
 }

@@ -143,7 +143,11 @@ func serverOptions() []option {
 			"Raft timeouts: auto tolerates a leader that stalls for about a second, and replaces a crashed leader without waiting " +
 				"for a timeout; lan uses short fixed timeouts, and wan longer ones",
 		},
-		{"gossip_key_file", "", "file with a key of 64 hex digits, shared by all servers, that encrypts traffic between them"},
+		{
+			"gossip_key_file", "",
+			"file with a key of 64 hex digits, shared by all servers, that encrypts traffic between them (default on loopback: a " +
+				"generated key, which the servers of one user share)",
+		},
 		{"webhooks_file", "", "YAML file with webhooks for notifications about rollouts and other changes"},
 		{
 			"secrets_key_file",
@@ -164,7 +168,7 @@ func serverOptions() []option {
 			"workloads_file", "",
 			"YAML file with the CI pipelines and Kubernetes pods that may sign in with their workload identity, and their roles",
 		},
-		{"insecure", false, "allow non-loopback peer and gossip addresses without a gossip key"},
+		{"insecure", false, "run without a gossip key, so that any process that reaches the peer and gossip ports can join"},
 		{"insecure_no_auth", false, "disable authentication; requires a loopback address for --http"},
 		{"log_level", "info", "debug, info, warn or error"},
 		{

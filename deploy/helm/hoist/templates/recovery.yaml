@@ -6,13 +6,10 @@ same values: after --reuse-values, a rollback, or a GitOps sync.
 {{- $name := include "hoist.name" . }}
 {{- $labels := printf "%s\n%s" (include "hoist.recoverySelector" .) (include "hoist.versionLabels" .) }}
 {{- $recover := list "cluster" "recover" "--data-dir=/var/lib/hoist" "--freeze" }}
-{{- /* The token Job only runs a server. "kubectl exec" creates the token, so that it reaches the operator's terminal and no log. */}}
 {{- $jobs := dict
   "doctor" (list "doctor" "--data-dir=/var/lib/hoist")
   "preview" $recover
-  "recover" (concat $recover (list "--force-new-cluster" "--yes"))
-  "token" (list "server" "--config=/etc/hoist/settings/hoist.yaml" "--insecure-no-auth" "--http=127.0.0.1:7700" "--bootstrap-expect=0"
-    "--drain-time=0s") }}
+  "recover" (concat $recover (list "--force-new-cluster" "--yes")) }}
 {{- range $ordinal := until (int .Values.replicas) }}
 {{- $server := printf "%s-%d" $name $ordinal }}
 {{- $env := concat (include "hoist.env" $ | fromYamlArray) ($.Values.extraEnv | default list) (list (dict "name" "POD_NAME" "value" $server)) }}
@@ -31,9 +28,6 @@ spec:
       labels: {{- $labels | nindent 8 }}
     spec:
       backoffLimit: 0
-      {{- if eq $job "token" }}
-      activeDeadlineSeconds: 900 # ends a forgotten server without authentication
-      {{- end }}
       template:
         metadata:
           labels: {{- include "hoist.podLabels" (dict "own" $labels "extra" $.Values.podLabels) | nindent 12 }}

@@ -361,6 +361,11 @@ type BootstrapTokenRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// The token's owner; defaults to admin.
 	Owner string `protobuf:"bytes,1,opt,name=owner,proto3" json:"owner,omitempty"`
+	// The content of bootstrap.secret in the server's data directory, which changes with each use and each start. If it is missing or
+	// wrong, the error's detail has the code bootstrap-secret, and "file/" and the file's path as its object.
+	Secret string `protobuf:"bytes,2,opt,name=secret,proto3" json:"secret,omitempty"`
+	// Creates another such token in a cluster that already has tokens, for example after the last admin token was lost.
+	Recover bool `protobuf:"varint,3,opt,name=recover,proto3" json:"recover,omitempty"`
 	// 32 random bytes from which the ID and secret are derived, so that a retry with the same request
 	// ID returns the same token. If empty, the server generates a seed, and the token must be revoked
 	// if the response is lost.
@@ -405,6 +410,20 @@ func (x *BootstrapTokenRequest) GetOwner() string {
 		return x.Owner
 	}
 	return ""
+}
+
+func (x *BootstrapTokenRequest) GetSecret() string {
+	if x != nil {
+		return x.Secret
+	}
+	return ""
+}
+
+func (x *BootstrapTokenRequest) GetRecover() bool {
+	if x != nil {
+		return x.Recover
+	}
+	return false
 }
 
 func (x *BootstrapTokenRequest) GetSeed() []byte {
@@ -1511,9 +1530,11 @@ const file_hoist_v1_token_proto_rawDesc = "" +
 	"ScopedRole\x12\x12\n" +
 	"\x04role\x18\x01 \x01(\tR\x04role\x12\"\n" +
 	"\fenvironments\x18\x02 \x03(\tR\fenvironments\x12\x14\n" +
-	"\x05scope\x18\x03 \x03(\tR\x05scope\"o\n" +
+	"\x05scope\x18\x03 \x03(\tR\x05scope\"\xa1\x01\n" +
 	"\x15BootstrapTokenRequest\x12\x14\n" +
-	"\x05owner\x18\x01 \x01(\tR\x05owner\x12\x12\n" +
+	"\x05owner\x18\x01 \x01(\tR\x05owner\x12\x16\n" +
+	"\x06secret\x18\x02 \x01(\tR\x06secret\x12\x18\n" +
+	"\arecover\x18\x03 \x01(\bR\arecover\x12\x12\n" +
 	"\x04seed\x18\x0e \x01(\fR\x04seed\x12,\n" +
 	"\x05write\x18\x0f \x01(\v2\x16.hoist.v1.WriteOptionsR\x05write\"\xc7\x03\n" +
 	"\x12CreateTokenRequest\x12\x12\n" +

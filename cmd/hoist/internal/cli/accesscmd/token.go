@@ -28,7 +28,8 @@ import (
 func Token(a *command.App) *cobra.Command {
 	c := command.Noun("token", "Create, list and revoke tokens",
 		"  hoist token create --kind server -e production --name checkout-service", []string{"tokens"},
-		tokenBootstrapCommand(a), tokenCreateCommand(a), tokenListCommand(a), tokenShowCommand(a), tokenRevokeCommand(a))
+		tokenBootstrapCommand(a), tokenRecoverCommand(a),
+		tokenCreateCommand(a), tokenListCommand(a), tokenShowCommand(a), tokenRevokeCommand(a))
 	c.Long = `A token identifies the caller and grants permissions. The kinds are:
 
   admin        operators and their automation; --role is viewer, editor, approver, operator or admin, each including the preceding roles
@@ -48,25 +49,44 @@ func tokenBootstrapCommand(a *command.App) *cobra.Command {
 	c := &cobra.Command{
 		Use:   "bootstrap",
 		Short: "Create the first token of a new cluster, with all permissions",
-		Long: `Create the first token of a new cluster, with the admin role for every tenant. This works once, without a token, and only on a server's machine.
-Use the token to create other tokens, and protect it like a root password.
+		Long: `Create the first token of a new cluster, with the admin role for every tenant. This works once.
+Use the token to create other tokens, and protect it like a root password. If it is lost, use hoist token recover.
 
-If it is lost, stop one server, start it with its settings and --insecure-no-auth on loopback, and create a new token with
-hoist token create --kind admin --role admin --everywhere --owner NAME. Then revoke the lost token with hoist token revoke ID.
-docs/operations/runbooks.md has the commands for packages, Docker Compose and Kubernetes.`,
+Instead of a token, the command sends the secret from bootstrap.secret in the data directory of the server in --addr. Run it on that
+server's machine or in its container, as the server's user or with sudo.`,
 		Example: "  export HOIST_TOKEN=$(hoist token bootstrap)\n  hoist token bootstrap --owner ann -o json",
 		Args:    command.Takes(),
 		RunE: a.Connected(func(ctx context.Context, n *remote.Node, _ []string) error {
-			seed := command.NewSeed()
-			created, err := command.SendAwaitingLeader(ctx, a,
-				func(ctx context.Context, o *hoistv1.WriteOptions) (*hoistv1.TokenSecret, error) {
-					return n.Tokens.Bootstrap(ctx, &hoistv1.BootstrapTokenRequest{Owner: owner, Seed: seed, Write: o})
-				})
+			created, err := command.Bootstrap(ctx, a, n, &hoistv1.BootstrapTokenRequest{Owner: owner, Seed: command.NewSeed()})
 			if client.Info(err).GetCode() == "EXISTS" {
 				f := failure.From(err)
-				f.Try = "hoist token create --kind admin --role admin, with the first token in HOIST_TOKEN"
+				f.Try = "hoist token create --kind admin --role admin, with the first token in HOIST_TOKEN, or hoist token recover"
+				f.Message = "the cluster already has its first token"
 				return f
 			}
+			if err != nil {
+				return err
+			}
+			return showSecret(a, created)
+		}),
+	}
+	c.Flags().StringVar(&owner, "owner", "", "user who owns the token (default admin)")
+	return a.Printing(a.Remote(c), "table", "json", "yaml")
+}
+
+func tokenRecoverCommand(a *command.App) *cobra.Command {
+	var owner string
+	c := &cobra.Command{
+		Use:   "recover",
+		Short: "Create an admin token with a server's files instead of a token",
+		Long: `Create a token with the admin role for every tenant, after the last such token was lost or revoked.
+Like hoist token bootstrap, it reads bootstrap.secret in the data directory of the server in --addr. The servers keep running.
+
+A lost token stays valid until you revoke it with hoist token revoke ID.`,
+		Example: "  export HOIST_TOKEN=$(hoist token recover --owner ann)",
+		Args:    command.Takes(),
+		RunE: a.Connected(func(ctx context.Context, n *remote.Node, _ []string) error {
+			created, err := command.Bootstrap(ctx, a, n, &hoistv1.BootstrapTokenRequest{Owner: owner, Seed: command.NewSeed(), Recover: true})
 			if err != nil {
 				return err
 			}

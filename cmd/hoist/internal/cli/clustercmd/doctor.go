@@ -146,7 +146,7 @@ func diagnose(ctx context.Context, n *remote.Node) ([]cluster.Finding, error) {
 	e.checkRecentRestore(s, time.Now())
 	e.checkTokenExpiry(s, time.Now())
 	if s.GetInsecure() {
-		e.add(cluster.SeverityWarning, "give every server the same --gossip-key-file",
+		e.add(cluster.SeverityWarning, "stop all servers, and start them with the same --gossip-key-file",
 			"traffic between servers is not encrypted, and any host that reaches their ports can join")
 	}
 	if sampled := s.GetSampledExperiments(); sampled > 0 {

@@ -53,8 +53,8 @@ const (
 
 // TokenServiceClient is a client for the hoist.v1.TokenService service.
 type TokenServiceClient interface {
-	// Bootstrap creates a cluster's first token, a cluster-wide admin token. It needs no
-	// authentication, works once, and must be called from the server's own machine.
+	// Bootstrap creates a cluster's first token, a cluster-wide admin token. Instead of a token, it
+	// needs the secret from a file of the server that is called.
 	Bootstrap(context.Context, *v1.BootstrapTokenRequest) (*v1.TokenSecret, error)
 	Create(context.Context, *v1.CreateTokenRequest) (*v1.TokenSecret, error)
 	Get(context.Context, *v1.GetTokenRequest) (*v1.GetTokenResponse, error)
@@ -214,8 +214,8 @@ func (c *tokenServiceClient) Follow(ctx context.Context, req *v1.FollowTokensReq
 
 // TokenServiceHandler is an implementation of the hoist.v1.TokenService service.
 type TokenServiceHandler interface {
-	// Bootstrap creates a cluster's first token, a cluster-wide admin token. It needs no
-	// authentication, works once, and must be called from the server's own machine.
+	// Bootstrap creates a cluster's first token, a cluster-wide admin token. Instead of a token, it
+	// needs the secret from a file of the server that is called.
 	Bootstrap(context.Context, *v1.BootstrapTokenRequest) (*v1.TokenSecret, error)
 	Create(context.Context, *v1.CreateTokenRequest) (*v1.TokenSecret, error)
 	Get(context.Context, *v1.GetTokenRequest) (*v1.GetTokenResponse, error)

@@ -8,6 +8,7 @@ import (
 
 	"github.com/hoistflags/hoist/fsm"
 	"github.com/hoistflags/hoist/fsm/model"
+	"github.com/hoistflags/hoist/fsm/replay/stateversion"
 )
 
 // nodeWithLaunchProposedForMonday returns a node, and the ID of ann's pending request that enables the flag sale.
@@ -182,4 +183,58 @@ func TestScheduleChange_EarlierStartCountsTowardsTheLimitOfEditors(t *testing.T)
 	}
 	require.ErrorContains(t, startEarlier(101), "already has 100 editors")
 	require.Equal(t, monday-100*60_000, n.changeRequest(dev, id).StartAt)
+}
+
+func TestAutoApply_LastApprovalMakesTheRequestDue(t *testing.T) {
+	n := newNode(t)
+	n.protectDevWithTwoLaunchApprovals()
+	commands := []fsm.Command{putFlagCommand(t, flagServingOn("new", ""))}
+	id := n.openChangeAsUser("ann", dev, fsm.OpenChange{Scope: dev, Title: "t", AutoApply: true, Commands: commands})
+	approve := func() {
+		n.mustApplyAsUser("bob", changeTransition(dev, id, fsm.ChangeActionApprove))
+		require.Equal(t, fsm.ChangePending, n.changeRequest(dev, id).Status)
+		n.mustApplyAsUser("cy", changeTransition(dev, id, fsm.ChangeActionApprove))
+		require.Equal(t, n.now, n.changeRequest(dev, id).NotBefore)
+	}
+	approve()
+
+	n.mustApply(fsm.EditChange{Scope: dev, ID: id, Commands: []fsm.Command{putFlagCommand(t, flagServingOff("new"))}})
+	require.Zero(t, n.changeRequest(dev, id).StartTime())
+	require.Error(t, n.runDueChange(dev, id).Err, "the edit needs its own approvals")
+	approve()
+	require.NoError(t, n.runDueChange(dev, id).Err)
+	require.Equal(t, fsm.ChangeApplied, n.changeRequest(dev, id).Status)
+
+	unmarked := n.openApprovedRequest(putFlagCommand(t, flagServingOn("other", "")))
+	require.Equal(t, fsm.ChangeApproved, n.changeRequest(dev, unmarked).Status)
+}
+
+func TestAutoApply_ExcludesAStartTime(t *testing.T) {
+	n := newNode(t)
+	n.protectDevWithTwoLaunchApprovals()
+	later := n.now + 60_000
+	open := fsm.OpenChange{Scope: dev, Title: "t", AutoApply: true, Commands: []fsm.Command{putFlagCommand(t, flagServingOn("new", ""))}}
+	id := n.openChangeAsUser("ann", dev, open)
+	n.mustApply(fsm.EditChange{Scope: dev, ID: id, StartAt: &later, Commands: open.Commands})
+	require.False(t, n.changeRequest(dev, id).AutoApply)
+	n.requireRejected(model.KindInvalid, fsm.EditChange{Scope: dev, ID: id, AutoApply: true, Commands: open.Commands})
+	open.StartAt = later
+	n.requireRejected(model.KindInvalid, open)
+}
+
+func TestAutoApply_StartTimePostponesARequestThatIsDue(t *testing.T) {
+	n := newNode(t)
+	commands := []fsm.Command{putFlagCommand(t, flagServingOn("new", ""))}
+	id := n.openChangeAsUser("ann", dev, fsm.OpenChange{Scope: dev, Title: "t", AutoApply: true, Commands: commands})
+	require.Equal(t, n.now, n.changeRequest(dev, id).NotBefore, "it needs no approval")
+	later := n.now + 60_000
+	n.mustApply(fsm.EditChange{Scope: dev, ID: id, StartAt: &later, Commands: commands})
+	require.Equal(t, later, n.changeRequest(dev, id).NotBefore)
+}
+
+func TestAutoApply_NeedsItsStateVersion(t *testing.T) {
+	state := nodeOfVersion(t, stateversion.AutoApply-1).store.State()
+	require.Error(t, state.CheckSupported(fsm.OpenChange{Scope: dev, AutoApply: true}))
+	require.Error(t, state.CheckSupported(fsm.EditChange{Scope: dev, AutoApply: true}))
+	require.NoError(t, state.CheckSupported(fsm.OpenChange{Scope: dev}))
 }

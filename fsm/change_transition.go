@@ -312,6 +312,9 @@ func (ct *changeTransition) hasApproved() bool {
 // isAuthor reports whether the actor opened the change request or edited it. Before state version 5, only the last editor is known. The
 // editors of a promotion only validated it again; checkIndependentExecutor applies to them.
 func (c *Change) isAuthor(a model.Actor, same func(a, b model.Actor) bool) bool {
+	if c.wasTriggeredBy(a, same) {
+		return true
+	}
 	if c.Kind != ChangePromotion && slices.ContainsFunc(c.Editors, func(editor model.Actor) bool { return same(a, editor) }) {
 		return true
 	}
@@ -327,6 +330,10 @@ func (c *Change) isAuthor(a model.Actor, same func(a, b model.Actor) bool) bool 
 func (ct *changeTransition) checkApprover() error {
 	if ct.actor().Kind == model.ActorWorkload { // its request for a rollback would otherwise be recorded as an approval
 		return withCode(detailWorkloadLimit, deniedError(ct.command.Verb(), ct.command.target(), workloadApprovalText()))
+	}
+	if ct.change.wasTriggeredBy(ct.actor(), ct.draft.state.sameApprover) {
+		return ct.newError(model.KindSelfApproval,
+			"you triggered the pipeline that wrote this request, so you count as its author; ask another approver")
 	}
 	if ct.change.isAuthor(ct.actor(), ct.draft.state.sameApprover) {
 		return ct.newError(model.KindSelfApproval,
@@ -369,7 +376,7 @@ func (ct *changeTransition) scheduleApproved(c TransitionChange) error {
 		ct.draft.newValues = trial.draft.newValues
 	}
 	ct.noop = ct.previous.Status == ChangeScheduled && ct.previous.NotBefore == c.At && ct.previous.Zone == c.Zone
-	ct.change.Zone = c.Zone
+	ct.change.Zone, ct.change.AutoApply = c.Zone, false
 	ct.setScheduled(c.At)
 	return ct.checkLaterConflict(c.At)
 }

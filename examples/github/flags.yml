@@ -64,7 +64,9 @@ jobs:
 
       - name: Request the changes
         if: github.event_name == 'push'
-        run: hoist apply flags -e production --prune --keep-drift --change "Flag files" --supersede --comment "$(git rev-parse HEAD)"
+        run: |
+          hoist apply flags -e production --prune --keep-drift --change "Flag files" --auto-apply --supersede \
+            --comment "$(git rev-parse HEAD)"
 
       # One pull request, on the branch flags-drift, follows the edits that were made outside git.
       - name: Propose the drift

@@ -46,7 +46,7 @@ flags-apply:
     # A late or repeated job applies the head of the branch instead of the commit that started the job.
     - git fetch "$CI_REPOSITORY_URL" refs/heads/main
     - git checkout --detach FETCH_HEAD
-    - hoist apply flags -e production --prune --keep-drift --change "Flag files" --supersede --comment "$(git rev-parse HEAD)"
+    - hoist apply flags -e production --prune --keep-drift --change "Flag files" --auto-apply --supersede --comment "$(git rev-parse HEAD)"
 
 # One merge request, on the branch flags-drift, follows the edits that were made outside git.
 flags-drift:

@@ -27,9 +27,10 @@ const (
 	headerUserID      = "X-User-Id"
 	headerUserEmail   = "X-User-Email"
 	headerCorrelation = "X-Correlation-Id"
-	HeaderChange      = "Hoist-Change"    // title of a change request to open instead of writing
-	HeaderStartAt     = "Hoist-Start-At"  // start time of the change request or promotion
-	HeaderChangeID    = "Hoist-Change-Id" // ID of an open change request whose content the write replaces
+	HeaderChange      = "Hoist-Change"     // title of a change request to open instead of writing
+	HeaderStartAt     = "Hoist-Start-At"   // start time of the change request or promotion
+	HeaderAutoApply   = "Hoist-Auto-Apply" // true: the last approval applies the change request
+	HeaderChangeID    = "Hoist-Change-Id"  // ID of an open change request whose content the write replaces
 
 	HeaderGuard         = "Hoist-Guard"          // duration for which the write is guarded, or off
 	HeaderGuardTemplate = "Hoist-Guard-Template" // template of that guard

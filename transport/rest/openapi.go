@@ -141,7 +141,8 @@ func parameters(query map[string]jsontext.Value) document {
 		"StartAt": header(auth.HeaderStartAt,
 			"When to apply the write, change request or promotion, in RFC 3339. The value `none` removes a time that was set "+
 				"earlier."),
-		"ChangeID": header(auth.HeaderChangeID, "Add the write to the open change request with this id."),
+		"AutoApply": header(auth.HeaderAutoApply, "With `true`, the last approval applies the change request."),
+		"ChangeID":  header(auth.HeaderChangeID, "Add the write to the open change request with this id."),
 		"Guard": header(auth.HeaderGuard,
 			"How long a guard checks metrics after this write of flags, configs or segments, such as 15m. The value `off` skips the "+
 				"guard that the environment's policy would start."),
@@ -190,7 +191,7 @@ func (op operation) render(method, path string, permission auth.Permission) docu
 		common = append(common, "Match")
 	}
 	if op.Answers["202"] == "Waiting" {
-		common = append(common, "Change", "ChangeID", "StartAt", "Confirm")
+		common = append(common, "Change", "ChangeID", "StartAt", "AutoApply", "Confirm")
 	}
 	for _, name := range common {
 		params = append(params, ref("parameters", name))

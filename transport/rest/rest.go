@@ -201,6 +201,7 @@ func parseWriteOptions(w http.ResponseWriter, r *http.Request) (*hoistv1.WriteOp
 		ChangeTitle:   r.Header.Get(auth.HeaderChange),
 		ChangeId:      r.Header.Get(auth.HeaderChangeID),
 		StartAt:       r.Header.Get(auth.HeaderStartAt),
+		AutoApply:     r.Header.Get(auth.HeaderAutoApply) == "true",
 		Guard:         r.Header.Get(auth.HeaderGuard),
 		GuardTemplate: r.Header.Get(auth.HeaderGuardTemplate),
 		Confirmed:     r.Header.Get(auth.HeaderConfirm) == "true",

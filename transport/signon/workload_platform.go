@@ -22,6 +22,7 @@ type platform struct {
 
 	describeRun func(claimSets) string // for audit events
 	origin      []string               // up to five claims that the audit event of a sign-in records
+	users       []string               // the claims that name the user who triggered a run
 }
 
 // eventClaim names the event that started a run of GitHub Actions.
@@ -40,6 +41,7 @@ var platforms = map[string]platform{
 		},
 		describeRun: func(c claimSets) string { return c.text("repository") + " run " + c.text("run_id") },
 		origin:      []string{"sha", "ref", eventClaim, "actor", "run_attempt"},
+		users:       []string{"actor"},
 	},
 	"gitlab": {
 		maxAge:       24 * time.Hour, // a job gets one token, which expires with the job's timeout
@@ -47,6 +49,7 @@ var platforms = map[string]platform{
 		identityHelp: "project_id, without a wildcard",
 		describeRun:  func(c claimSets) string { return c.text("project_path") + " pipeline " + c.text("pipeline_id") },
 		origin:       []string{"sha", "ref", "pipeline_source", "user_login", "job_id"},
+		users:        []string{"user_login", "user_email"},
 	},
 	"kubernetes": {
 		defaultAudience: "https://kubernetes.default.svc", maxAge: time.Hour,
@@ -55,6 +58,16 @@ var platforms = map[string]platform{
 		describeRun:  func(c claimSets) string { return c.text("sub") },
 		origin:       []string{"kubernetes.io.pod.name", "kubernetes.io.node.name"},
 	},
+}
+
+// triggeringUser returns the names and addresses that an ID token has for the user who triggered its run.
+func (p platform) triggeringUser(verified claims) (names []string) {
+	for _, claim := range p.users {
+		if name := (claimSets{verified}).text(claim); name != "" {
+			names = append(names, name)
+		}
+	}
+	return names
 }
 
 // identityIn returns the first identifying claim that has an exact value among the patterns, or "".

@@ -25,7 +25,8 @@ const clockTolerance = time.Minute
 var workloadAlgorithms = []jose.SignatureAlgorithm{jose.RS256, jose.ES256, jose.ES384, jose.ES512}
 
 // Verify validates the ID token of a workload, and returns the sign-in for the first binding that matches it. A tenant other than ""
-// limits the bindings. The caller sets the ID and the digest of the session. Errors are *model.Error.
+// limits the bindings. The caller sets the ID and the digest of the session, and replaces the names in TriggeredBy with members.
+// Errors are *model.Error.
 func (w *Workloads) Verify(ctx context.Context, idToken, tenant string) (fsm.SignInWorkload, error) {
 	signIn, _, err := w.VerifyWithOrigin(ctx, idToken, tenant)
 	return signIn, err
@@ -52,7 +53,7 @@ func (w *Workloads) VerifyWithOrigin(ctx context.Context, idToken, tenant string
 	}
 	return fsm.SignInWorkload{
 		Tenant: b.Tenant, ID: b.stored.ID, For: model.Duration(b.lifetime.Milliseconds()),
-		Session: fsm.Session{Name: b.Name + " (" + run + ")"},
+		Session: fsm.Session{Name: b.Name + " (" + run + ")", TriggeredBy: platforms[issuer.Platform].triggeringUser(verified)},
 	}, platforms[issuer.Platform].describeOrigin(verified), nil
 }
 

@@ -18,7 +18,7 @@ func EncodeChange(env *fsm.Environment, c *fsm.Change, detail bool) *hoistv1.Cha
 		BaseRevision: c.Base, DiffHash: c.Hash, CreatedAt: millis(c.CreatedAt), ScheduledAt: optionalMillis(c.NotBefore), Timezone: c.Zone,
 		ExecutedAt: optionalMillis(c.ExecutedAt), ExecutedRevision: c.Executed, Cause: causeOfChange(c), CorrelationId: c.Correlation,
 		Revision: c.Revision, Allowed: c.ActionNames(), Guard: EncodeChangeGuard(env, c), Reviewers: c.Reviewers,
-		StartAt: optionalMillis(c.StartAt), RevertedPromotionId: c.Reverts, WrittenFlags: writtenFlags(c),
+		StartAt: optionalMillis(c.StartAt), RevertedPromotionId: c.Reverts, WrittenFlags: writtenFlags(c), AutoApply: c.AutoApply,
 	}
 	for _, editor := range c.Editors {
 		m.Editors = append(m.Editors, EncodeActor(editor))

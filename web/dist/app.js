@@ -1,1 +1,1 @@
-import"./chunk-LXQJ5EKF.js";
+import"./chunk-6XEQQVT4.js";

@@ -187,4 +187,6 @@ const (
 	ServedEmergencies = 13 // an emergency change is compared with what schedules and rollouts serve, instead of being limited by them
 
 	ProtectedLaunches = 13 // by default, rollouts and experiments need approval in a protected environment
+	AutoApply         = 13 // a request can be marked so that its last approval schedules it for that moment
+	PipelineAuthors   = 13 // the user who triggered a pipeline counts as an author of its requests
 )

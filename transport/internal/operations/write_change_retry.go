@@ -70,7 +70,7 @@ func findEqualChange(state *fsm.State, open fsm.OpenChange, req Request) string 
 		return c.Title == open.Title || slices.ContainsFunc(open.Commands, startsRollout)
 	}
 	for _, c := range env.Changes() {
-		if c.StartAt != open.StartAt || c.Direct != open.Direct || !slices.Equal(c.Named, open.Named) {
+		if c.StartAt != open.StartAt || c.AutoApply != open.AutoApply || c.Direct != open.Direct || !slices.Equal(c.Named, open.Named) {
 			continue
 		}
 		if open.Direct && (c.Status != fsm.ChangeScheduled || c.NotBefore != open.StartAt) { // it was stopped or postponed
@@ -136,6 +136,9 @@ func (wr *writer) repeatedChangeID(w *checkedWrite) string {
 	}
 	if err == nil {
 		cmd, err = withStartTime(cmd, req.Options.GetStartAt())
+	}
+	if err == nil {
+		cmd, err = withAutoApply(cmd, req.Options.GetAutoApply())
 	}
 	open, ok := cmd.(fsm.OpenChange)
 	if err != nil || !ok {

@@ -65,6 +65,8 @@ type changeBody struct {
 	// Hash of the proposed changes. Send it with an approval to make sure that you approve the changes that you reviewed.
 	DiffHash    string  `json:"diffHash"`
 	ScheduledAt *string `json:"scheduledAt" jsonschema:"format=date-time"`
+	// If true, the last approval applies the change.
+	AutoApply bool `json:"autoApply,omitzero"`
 	// The time at which the author wants the change to be applied. Approvers review this time together with the diff.
 	StartAt   string  `json:"startAt,omitempty" jsonschema:"format=date-time"`
 	CreatedAt string  `json:"createdAt" jsonschema:"format=date-time"`
@@ -96,7 +98,7 @@ func changeBodyOf(v *operations.ChangeView) changeBody {
 		AppliedAt: formatTimeOrNull(c.ExecutedAt), Reason: fsm.Reword(c.Cause), CorrelationID: c.Correlation, ObjectRevision: c.Revision,
 		CurrentValue: jsontext.Value("null"), ProposedValue: jsontext.Value("null"), ChangeType: strings.ToUpper(string(c.Kind))}
 	b.Guard, b.Blockers, b.Notice = changeGuardBodyOf(env, c), blockerBodies(v.Blockers()), c.Notice
-	b.HeldBy = wire.EncodeHold(c.Hold).GetReason()
+	b.HeldBy, b.AutoApply = wire.EncodeHold(c.Hold).GetReason(), c.AutoApply
 	if c.StartAt != 0 {
 		b.StartAt = formatTime(c.StartAt)
 	}

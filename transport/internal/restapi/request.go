@@ -29,6 +29,9 @@ func newRequest(c *rest.Call) operations.Request {
 	if at := c.Options.GetStartAt(); at != "" {
 		texts = append(texts, auth.HeaderStartAt, at)
 	}
+	if c.Options.GetAutoApply() {
+		texts = append(texts, auth.HeaderAutoApply)
+	}
 	query := r.URL.Query()
 	// environment is in the scope; the others do not identify the write
 	for _, name := range []string{"environment", "minRevision", "dryRun"} {

@@ -68,6 +68,16 @@ test("rollout approval: from the policy dialog to an approved start", async (t) 
     assert.equal((await storedPolicy()).rollouts, "approval");
   });
 
+  await t.test("one approval applies a marked request", async () => {
+    const flag = { ...boolean, key: "marked" };
+    const { receipt } = await hoist.call("FlagService/Put", { ...dev, flag, write: { changeTitle: "Marked", autoApply: true } });
+    await navigateTo(bob, `review=${receipt.changeId}`);
+    await bob.getByText("Its last approval applies it.").waitFor();
+    assert.equal(await button(bob, "Approve only").count(), 0);
+    await button(bob, "Approve and apply").click();
+    await bob.locator(".badge", { hasText: /^Applied$/ }).waitFor();
+  });
+
   await t.test("starting a rollout", async () => {
     await navigateTo(page, "start=rolled");
     await addMetric(page, "Prometheus");

@@ -69,7 +69,7 @@ func TestCIExamples_FollowMainBranch_Long(t *testing.T) {
 				open := listOpenRequests(t)
 				require.Len(t, open, 1)
 				mustRun(t, "change", "approve", open[0])
-				mustRun(t, "change", "apply", open[0])
+				hoisttest.WaitFor(t, "the approval applies the request", func() bool { return len(listOpenRequests(t)) == 0 })
 			}
 			served := func(key string) string {
 				return strings.Fields(strings.Split(mustRun(t, "eval", key), "\n")[1])[2]

@@ -12,6 +12,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/hoistflags/hoist/cmd/hoist/internal/failure"
+	"github.com/hoistflags/hoist/cmd/hoist/internal/hoisttest"
 )
 
 // startProtectedDevWithBetaAndSales starts a server whose environment dev needs one approval and has the flag beta, and returns an
@@ -286,6 +287,14 @@ func TestRolloutStart_NamesThePolicyCommandIfNoOtherUserMayApprove(t *testing.T)
 
 	mustRunLine(t, "env policy -e dev --rollouts direct")
 	mustRun(t, start...)
+}
+
+func TestAutoApply_NeedsARequestButNoApprovalThatThePolicyLacks(t *testing.T) {
+	t.Parallel()
+	startDevServer(t)
+	mustFail(t, failure.ExitFailed, "add --change TITLE", "flag", "create", "pay", "--auto-apply")
+	mustRunLine(t, "flag create pay --change Add --auto-apply")
+	hoisttest.WaitFor(t, "the request is applied", func() bool { return strings.Contains(mustRunLine(t, "flag list"), "pay") })
 }
 
 func TestChange_WarnsAboutTooFewApprovers(t *testing.T) {

@@ -76,7 +76,9 @@ func TestManual_PipelineWorksInTeamRepository_Long(t *testing.T) {
 	require.Contains(t, runJob(review, 0), "rank")
 	id := changeIDPattern.FindStringSubmatch(runJob(apply, 0))[1]
 	mustRun(t, "change", "approve", id, "--token", admin)
-	mustRun(t, "change", "apply", id, "--token", admin)
+	hoisttest.WaitFor(t, "the approval applies the request", func() bool {
+		return strings.Contains(mustRun(t, "change", "get", id, "--token", admin), "APPLIED")
+	})
 	require.Equal(t, "fee\nrank\n", mustRun(t, "flag", "list", "-e", "production", "-o", "name"))
 	runJob(drift, 0)
 	runJob(review, 0)

@@ -38,6 +38,7 @@ type Writing struct {
 	Change        string // title of the change request to open instead of writing
 	EditChange    string // ID of the open change request to add the write to
 	ReplaceChange bool   // the write replaces the content of that request
+	autoApply     bool   // the last approval applies the request
 	startAt       startTime
 	Named         []string // the values that the command sets, even if they are unchanged; see WriteOptions.named_paths
 
@@ -87,6 +88,7 @@ func WriteFlags(c *cobra.Command, sends fsm.Command) *Writing {
 		}
 		f.StringVar(&w.EditChange, "edit-change", "", usage)
 		f.BoolVar(&w.ReplaceChange, "replace-change", false, "with --edit-change, discard the earlier content of the request")
+		f.BoolVar(&w.autoApply, "auto-apply", false, "with --change or --edit-change, apply the request on its last approval")
 	}
 	switch sends.(type) {
 	case fsm.OpenChange, fsm.OpenPromotion:
@@ -174,7 +176,7 @@ func (w *Writing) options() *hoistv1.WriteOptions {
 	o := &hoistv1.WriteOptions{RequestId: uuid.NewString(), Comment: w.Comment, DryRun: w.DryRun,
 		ChangeTitle: w.Change, ChangeId: w.EditChange, ReplaceChange: w.ReplaceChange,
 		StartAt: string(w.startAt), Guard: w.guard.duration, GuardTemplate: w.guard.template, Confirmed: w.confirmed,
-		NamedPaths: w.Named}
+		NamedPaths: w.Named, AutoApply: w.autoApply}
 	if w.Conditional {
 		o.ExpectedRevision = &w.IfRevision
 	}
@@ -346,10 +348,13 @@ func (a *App) printResult(ctx context.Context, n *remote.Node, w *Writing, done 
 		}
 		id += a.Target.Options
 		then := "then: hoist change apply " + id
-		if w.startAt.isSet() {
+		switch {
+		case w.autoApply:
+			then = "once it has its approvals, it is applied"
+		case w.startAt.isSet():
 			then = "once it has its approvals, it is scheduled for " + string(w.startAt)
-		} else if w.EditChange != "" {
-			then += " (unless it has a start time)"
+		case w.EditChange != "":
+			then += " (unless it has a start time or --auto-apply)"
 		}
 		who := "an approver runs"
 		if needsOperator(ctx, n, receipt) {

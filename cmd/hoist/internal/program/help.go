@@ -26,6 +26,7 @@ var writeOptions = []string{
 	"change",
 	"edit-change",
 	"replace-change",
+	"auto-apply",
 	"start-at",
 	"timezone",
 	"guard",

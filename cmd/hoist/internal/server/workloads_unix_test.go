@@ -105,6 +105,28 @@ func TestWorkloads_PipelinesSignInWithoutSecret(t *testing.T) {
 	mustRun(t, "health")
 }
 
+func TestWorkloads_TriggeringUserCannotApprove(t *testing.T) {
+	s := startWorkloadServer(t)
+	s.runAsAdmin("env", "policy", "--protected")
+	approver := func(grant ...string) string {
+		return strings.TrimSpace(s.runAsAdmin(append([]string{"token", "create", "--role", "approver"}, grant...)...))
+	}
+	ann, bob := approver("--owner", "Ann"), approver("--owner", "bob", "--email", "robert@example.com")
+	hoisttest.Setenv(t, "HOIST_GITHUB_AUDIENCE", "")
+	for flag, c := range map[string]struct{ idToken, author, other string }{
+		"billing-a": {s.github.Token(issuertest.GitHub(), issuertest.Claims{"actor": "ann"}), ann, bob},
+		"billing-b": {s.gitlab.Token(issuertest.GitLab(), issuertest.Claims{"user_email": "robert@example.com"}), bob, ann},
+	} {
+		hoisttest.Setenv(t, "HOIST_ID_TOKEN", c.idToken)
+		mustRun(t, "flag", "create", flag, "--change", "Add it", "--auto-apply")
+		id := strings.TrimSpace(s.runAsAdmin("change", "list", "--open", "-o", "name"))
+		require.Contains(t, s.runAsAdmin("change", "get", id), "its last approval applies it")
+		mustFail(t, failure.ExitDenied, "you triggered the pipeline", "change", "approve", id, "--token", c.author)
+		mustRun(t, "change", "approve", id, "--token", c.other)
+		waitFor(t, "the approval applies the request", func() bool { return strings.Contains(s.runAsAdmin("flag", "list"), flag) })
+	}
+}
+
 func TestWorkloads_ReportUnreachableIssuer(t *testing.T) {
 	s := startWorkloadServer(t)
 	s.github.Down.Store(true)

@@ -181,6 +181,9 @@ type WriteOptions struct {
 	NamedPaths []string `protobuf:"bytes,17,rep,name=named_paths,json=namedPaths,proto3" json:"named_paths,omitempty"`
 	// The title of a write that start_at schedules without a review, in place of the comment.
 	ScheduledTitle string `protobuf:"bytes,18,opt,name=scheduled_title,json=scheduledTitle,proto3" json:"scheduled_title,omitempty"`
+	// With change_title or change_id: the last approval applies the request, as if it were scheduled for that moment. A request that needs
+	// no approval is applied at once. Later edits keep the mark, unless they set a start time.
+	AutoApply bool `protobuf:"varint,19,opt,name=auto_apply,json=autoApply,proto3" json:"auto_apply,omitempty"`
 	// Guards the write for this duration, such as 15m (see GuardService). "off" overrides the default of the policy. A change request or
 	// promotion stores the option, and its guard starts when it is applied.
 	Guard string `protobuf:"bytes,30,opt,name=guard,proto3" json:"guard,omitempty"`
@@ -292,6 +295,13 @@ func (x *WriteOptions) GetScheduledTitle() string {
 		return x.ScheduledTitle
 	}
 	return ""
+}
+
+func (x *WriteOptions) GetAutoApply() bool {
+	if x != nil {
+		return x.AutoApply
+	}
+	return false
 }
 
 func (x *WriteOptions) GetGuard() string {
@@ -1496,7 +1506,7 @@ const file_hoist_v1_common_proto_rawDesc = "" +
 	"\vReadOptions\x12!\n" +
 	"\fmin_revision\x18\x01 \x01(\x04R\vminRevision\x12\x14\n" +
 	"\x05epoch\x18\x02 \x01(\tR\x05epoch\x127\n" +
-	"\vconsistency\x18\x03 \x01(\x0e2\x15.hoist.v1.ConsistencyR\vconsistency\"\xcf\x03\n" +
+	"\vconsistency\x18\x03 \x01(\x0e2\x15.hoist.v1.ConsistencyR\vconsistency\"\xee\x03\n" +
 	"\fWriteOptions\x12\x1d\n" +
 	"\n" +
 	"request_id\x18\x01 \x01(\tR\trequestId\x120\n" +
@@ -1509,7 +1519,9 @@ const file_hoist_v1_common_proto_rawDesc = "" +
 	"\bstart_at\x18\x10 \x01(\tR\astartAt\x12\x1f\n" +
 	"\vnamed_paths\x18\x11 \x03(\tR\n" +
 	"namedPaths\x12'\n" +
-	"\x0fscheduled_title\x18\x12 \x01(\tR\x0escheduledTitle\x12\x14\n" +
+	"\x0fscheduled_title\x18\x12 \x01(\tR\x0escheduledTitle\x12\x1d\n" +
+	"\n" +
+	"auto_apply\x18\x13 \x01(\bR\tautoApply\x12\x14\n" +
 	"\x05guard\x18\x1e \x01(\tR\x05guard\x12%\n" +
 	"\x0eguard_template\x18\x1f \x01(\tR\rguardTemplate\x12\x1c\n" +
 	"\tconfirmed\x18  \x01(\bR\tconfirmedB\x14\n" +

@@ -286,7 +286,8 @@ export function ReviewActions({ change, promotion, acknowledge, edited, done }: 
   const approvers = [...validApprovals(change).map((a) => a.by), ...(canApprove ? [self.value?.actor] : [])];
   const needsExecutor = change.status !== "SCHEDULED" && needsIndependentExecutor(change, approvers);
   const mayExecute = !acknowledge && !(needsExecutor && (canApprove || change.reviewPermission?.approved));
-  const appliesAtOnce = isLastApproval && mayExecute && !change.startAt;
+  const appliesAtOnce = isLastApproval && mayExecute && !change.startAt && !change.autoApply;
+  const startingApproval = change.autoApply ? "Approve and apply" : startsLater(change) && "Approve and schedule";
   const mustValidate = allows(change, "validate") && (promotion?.stale || !promotion?.validation?.valid);
   const edits = editActions(change, promotion, done);
   const [returning, rejection] = [objection("request-changes", "Request changes"), objection("reject", "Reject")];
@@ -301,7 +302,7 @@ export function ReviewActions({ change, promotion, acknowledge, edited, done }: 
     mustValidate && step("validate", "Revalidate"),
     appliesAtOnce
       ? step("approve", "Approve and apply", () => approveAndApply(change, comment))
-      : canApprove && step("approve", isLastApproval && mayExecute && startsLater(change) ? "Approve and schedule" : "Approve"),
+      : canApprove && step("approve", (isLastApproval && mayExecute && startingApproval) || "Approve"),
     allows(change, "apply") && !isBlocked(change) && !startsLater(change) && mayExecute && step("apply", "Apply"),
     ...edits.filter((edit) => edit.isNextStep),
     ...unblockActions(change, edits),

@@ -161,7 +161,7 @@ function StartTime({ change }: { change: ChangeJson }) {
   const isScheduled = change.status === "SCHEDULED";
   const at = isScheduled ? change.scheduledAt : change.startAt;
   if (!at) {
-    return null;
+    return change.autoApply && change.status === "PENDING" ? <p class="start-time">Its last approval applies it.</p> : null;
   }
   const isInEffect = change.effect?.rows?.some((row) => !row.folded && Date.parse(row.start ?? "") === Date.parse(at));
   const time = <b>{formatInstant(at)}</b>;

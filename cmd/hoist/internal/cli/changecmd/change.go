@@ -53,6 +53,7 @@ approvals, and is then applied atomically. Every command that a policy can rejec
   hoist change approve ID        run by an approver
   hoist change apply ID
 
+With --auto-apply, the last approval applies the request.
 With --start-at TIME, the approvers review the time too, and the last approval schedules the request.
 
 A request is merged with later edits of other values. If both set the same value differently, apply fails, and the request must be edited.`
@@ -489,7 +490,7 @@ func transitionChange(
 	c := response.GetChange()
 	showMissingTeams(a, c.GetMissingTeams())
 	showMissingOperator(a, c)
-	if c.GetStartAt() != nil {
+	if c.GetStartAt() != nil || c.GetAutoApply() {
 		showStartTime(a, c)
 	}
 	showBlockers(a, c.GetBlockers())

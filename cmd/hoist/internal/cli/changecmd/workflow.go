@@ -152,7 +152,13 @@ func showStartTime(a *command.App, r timedRequest) {
 
 // startTimeText words the scheduled time of a request, or else its proposed start time, if it can still be applied.
 func startTimeText(r timedRequest) string {
+	change, _ := r.(*hoistv1.Change)
+	isAutomatic := change.GetAutoApply() && fsm.ChangeStatus(r.GetStatus()).Open()
 	switch start := r.GetStartAt(); {
+	case isAutomatic && r.GetScheduledAt() != nil:
+		return "it is applied now, or after a freeze that holds it"
+	case isAutomatic:
+		return "its last approval applies it"
 	case r.GetScheduledAt() != nil:
 		return "scheduled for " + output.TimeIn(r.GetScheduledAt(), r.GetTimezone())
 	case start == nil || !fsm.ChangeStatus(r.GetStatus()).Open():

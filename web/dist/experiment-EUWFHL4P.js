@@ -1,1 +1,0 @@
-import{b as o,c as r}from"./chunk-GUOCGKBZ.js";import"./chunk-AFTDFGG6.js";import"./chunk-D5OBURR3.js";import"./chunk-A3SR7CQM.js";import"./chunk-BJ3HGQ4U.js";import"./chunk-J5NRPBCO.js";import"./chunk-HNHYM6DU.js";import"./chunk-UQVJ3SMB.js";import"./chunk-JJMO2JTN.js";import"./chunk-LXQJ5EKF.js";export{r as Experiment,o as State};

@@ -1,1 +1,0 @@
-import{t as o}from"./chunk-JJMO2JTN.js";import"./chunk-LXQJ5EKF.js";export{o as removeFlags};

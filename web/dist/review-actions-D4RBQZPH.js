@@ -1,1 +1,0 @@
-import{a as o,b as r}from"./chunk-JAGH5JV4.js";import"./chunk-YDZTNRPB.js";import"./chunk-J5NRPBCO.js";import"./chunk-4DLDD4VN.js";import"./chunk-WUNGEDHO.js";import"./chunk-HNHYM6DU.js";import"./chunk-UQVJ3SMB.js";import"./chunk-JJMO2JTN.js";import"./chunk-LXQJ5EKF.js";export{r as ReviewActions,o as confirmCancel};

@@ -1,1 +1,0 @@
-import{a as o,b as r,c as m}from"./chunk-4DLDD4VN.js";import"./chunk-WUNGEDHO.js";import"./chunk-HNHYM6DU.js";import"./chunk-UQVJ3SMB.js";import"./chunk-JJMO2JTN.js";import"./chunk-LXQJ5EKF.js";export{o as editActions,r as editAlternative,m as unblockActions};

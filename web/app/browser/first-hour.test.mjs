@@ -246,12 +246,14 @@ test("first hour: a team of two gets from an empty server to an archived flag wi
     await typeInto(field(metric, "Limit"), "0.05");
     await typeInto(field(metric, "Tolerated failures"), "0");
     await typeInto(field(metric, "Interval"), "1s");
-    await button(metric, "Run query").click();
-    await metric.getByRole("status").getByText("0.01").waitFor();
-    await button(admin, "Start now").click();
+    await button(admin, "Propose").click();
+    await admin.getByText("Change request opened").waitFor();
+    assert.equal(await countServed(), 0);
+    await approve(colleague, /^Roll out /);
     const served = await eventually("the first step", countServed);
     assert.ok(served < 35, `${served} of 100 users are in a step of 10 %`);
     mocks.errorRate = 0.2;
+    await goTo(admin, "Rollouts");
     await admin.getByText("Rolled back", { exact: true }).first().waitFor();
     assert.equal(await countServed(), 0);
     await eventually("the Slack message", () =>
@@ -268,7 +270,10 @@ test("first hour: a team of two gets from an empty server to an archived flag wi
     await confirmDialog(admin, "Save");
     await admin.getByRole("radio", { name: "Use Orders as the primary metric" }).check();
     await button(admin, "Review and start").click();
-    await confirmDialog(admin, "Start");
+    await confirmDialog(admin, "Propose");
+    await approve(colleague, /^Start: /);
+    await goTo(admin, "Experiments");
+    await admin.getByRole("table").getByRole("link").first().click();
     await admin.getByText("No users counted yet").waitFor();
     const treated = await countServed();
     await post(

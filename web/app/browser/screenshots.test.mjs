@@ -108,8 +108,8 @@ before(async () => {
       manifest: { flags: flagsOf(column).map((f) => Buffer.from(JSON.stringify(f)).toString("base64")) },
     });
   }
-  await setProtected("production", true);
   await runCanary();
+  await setProtected("production", true);
   await hoist.call("FlagService/Kill", { environment: "production", key: "product-videos", reason: "videos do not load" });
 });
 

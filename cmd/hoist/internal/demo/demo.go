@@ -253,7 +253,7 @@ func (d *demonstration) openShop(ctx context.Context) (err error) {
 			return err
 		}
 	}
-	if err := d.shop.completeProtection(ctx); err != nil {
+	if err := d.shop.setProductionPolicy(ctx); err != nil {
 		return err
 	}
 	_, err = d.shop.startRollout(ctx, longRolloutFlag, "standard")

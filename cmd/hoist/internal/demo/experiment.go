@@ -100,7 +100,7 @@ func (e *demoExperiment) pollResults(ctx context.Context) {
 	}
 }
 
-// start creates the metric and the experiment, and starts it as the flag's owner.
+// start creates the metric and the experiment, and starts it through a change request of the flag's owner.
 func (e *demoExperiment) start(ctx context.Context) error {
 	n, err := e.shop.ownerOf(e.flag)
 	if err != nil {
@@ -118,10 +118,12 @@ func (e *demoExperiment) start(ctx context.Context) error {
 	_, errCreate := command.Send(ctx, app, w, func(ctx context.Context, o *hoistv1.WriteOptions) (*hoistv1.ExperimentReceipt, error) {
 		return n.Experiments.Put(ctx, &hoistv1.PutExperimentRequest{Environment: production, Experiment: experiment, Write: o})
 	})
-	_, errStart := command.Send(ctx, app, w, func(ctx context.Context, o *hoistv1.WriteOptions) (*hoistv1.ExperimentReceipt, error) {
-		return n.Experiments.Move(ctx, &hoistv1.MoveExperimentRequest{Environment: production, Key: e.flag, Move: "start", Write: o})
-	})
-	if err := cmp.Or(errMetric, errCreate, errStart); err != nil { // the first error causes the later ones
+	opened, errStart := command.Send(ctx, app, writingFor(production, "Start the experiment "+e.name),
+		func(ctx context.Context, o *hoistv1.WriteOptions) (*hoistv1.ExperimentReceipt, error) {
+			return n.Experiments.Move(ctx, &hoistv1.MoveExperimentRequest{Environment: production, Key: e.flag, Move: "start", Write: o})
+		})
+	errApply := e.shop.approveAndApply(ctx, n, opened.GetReceipt())
+	if err := cmp.Or(errMetric, errCreate, errStart, errApply); err != nil { // the first error causes the later ones
 		return fmt.Errorf("starting the experiment %s: %w", e.flag, err)
 	}
 	return nil

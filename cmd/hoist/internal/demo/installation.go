@@ -312,8 +312,8 @@ func (in *installation) dialAs(application string, addresses []string) ([]*remot
 	return nodes, nil
 }
 
-// completeProtection lets the teams kill in production, and start rollouts there without approval only from a template.
-func (in *installation) completeProtection(ctx context.Context) error {
+// setProductionPolicy lets the teams kill in production, and start rollouts there without approval only from a template.
+func (in *installation) setProductionPolicy(ctx context.Context) error {
 	request := &hoistv1.SetPolicyRequest{Environment: production, Fields: []string{"rollouts", "editorsMayKill"},
 		Policy: &hoistv1.EnvironmentPolicy{Rollouts: model.RolloutsTemplates, EditorsMayKill: true}}
 	_, err := command.Send(ctx, newQuietApp(), &command.Writing{},

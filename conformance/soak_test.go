@@ -115,7 +115,8 @@ func startSoakCluster(t *testing.T) *soakCluster {
 	t.Cleanup(source.Close)
 	manifest := filepath.Join(t.TempDir(), "flags.yaml")
 	require.NoError(t, os.WriteFile(manifest, []byte(checkoutManifest), 0o600))
-	nodes, _ := startClusterWithEnv(t, manifest, []string{"HOIST_SERVER__PROFILE=wan"}) // the servers compete with the load for CPU time
+	// The servers compete with the load for CPU time.
+	nodes, _ := startClusterWithEnv(t, manifest, []string{"HOIST_SERVER__PROFILE=wan", "HOIST_SERVER__NOTIFICATION_ALLOWLIST=127.0.0.1"})
 	address := freeAddresses(t, 1)[0]
 	startHoist(t, "edge", "--upstream", nodes[0].url+","+nodes[1].url, "--http", address, "--data-dir", filepath.Join(t.TempDir(), "edge"),
 		"--token", nodes[0].runCLI(t, "token", "create", "--kind", "edg", "-e", "dev", "--name", "outpost", "--wait"))

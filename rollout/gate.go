@@ -13,6 +13,7 @@ import (
 	"github.com/hoistflags/hoist/internal/schedules/calendar"
 	"github.com/hoistflags/hoist/internal/schedules/zone"
 	"github.com/hoistflags/hoist/rollout/internal/condition"
+	"github.com/hoistflags/hoist/rollout/provider/access"
 )
 
 // gateInterval is the default polling interval of a URL or query gate.
@@ -88,7 +89,7 @@ func (s *session) pollGate(now time.Time, p *gateProbe, at objectKey, r *model.R
 			if g.Delivery != nil {
 				response <- s.controller.checkDelivery(s.ctx, at, r, g, now)
 			} else {
-				response <- s.controller.queryGate(s.ctx, at.environment, r, g)
+				response <- s.controller.queryGate(access.ForRunning(s.ctx, at.tenant, r.StartVersion), at.environment, r, g)
 			}
 			s.wake()
 		})

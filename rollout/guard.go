@@ -11,6 +11,7 @@ import (
 	"github.com/hoistflags/hoist/internal/format/safetext"
 	"github.com/hoistflags/hoist/internal/leader/guardrule"
 	"github.com/hoistflags/hoist/internal/leader/proposal"
+	"github.com/hoistflags/hoist/rollout/provider/access"
 )
 
 // guardRun is the run ID in the metricKey of a guard's metric. The runs of rollouts count from 1.
@@ -148,7 +149,8 @@ func (s *session) measureGuardIfDue(now time.Time, env *fsm.Environment, q metri
 	}
 	s.guardQueries[q] = now
 	s.startQuery(q, &m.Spec, 0, func() model.MetricMeasured {
-		return s.controller.Sources.newGuardQuery(s.ctx, q.environment, g, q.index).measureWrite(env, now)
+		ctx := access.ForRunning(s.ctx, q.tenant, g.StartVersion)
+		return s.controller.Sources.newGuardQuery(ctx, q.environment, g, q.index).measureWrite(env, now)
 	})
 	return time.Time{}
 }

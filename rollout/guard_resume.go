@@ -5,6 +5,7 @@ import (
 
 	"github.com/hoistflags/hoist/fsm"
 	"github.com/hoistflags/hoist/internal/leader/proposal"
+	"github.com/hoistflags/hoist/rollout/provider/access"
 )
 
 // resumeGuards starts the guards again whose write reaches users now that an override has ended. It returns when to try again.
@@ -50,7 +51,7 @@ func (s *session) resumeGuard(env *fsm.Environment, id string) error {
 		return err
 	}
 	env, g, _ := resumed.Guard(env.Tenant(), id)
-	p.Baselines, _, err = s.controller.Sources.ProbeBaselines(s.ctx, resumed, env, g)
+	p.Baselines, _, err = s.controller.Sources.ProbeBaselines(access.ForRunning(s.ctx, env.Tenant(), g.StartVersion), resumed, env, g)
 	if err != nil {
 		s.controller.Logger.Warn("resuming a guard without a baseline", "guard", id, "error", err)
 	}

@@ -14,6 +14,7 @@ import (
 	"github.com/hoistflags/hoist/fsm/model"
 	"github.com/hoistflags/hoist/internal/leader/proposal"
 	"github.com/hoistflags/hoist/rollout/internal/condition"
+	"github.com/hoistflags/hoist/rollout/provider/access"
 )
 
 // minRequests is the default number of requests that a traffic metric needs for a verdict.
@@ -29,7 +30,7 @@ func (s *session) measure(q metricKey, r, predecessor *model.Rollout, run *model
 		return s.measureRequests(q, r, spec)
 	}
 	if spec.Traffic == nil {
-		out := s.controller.Sources.measureAfter(s.ctx, q.environment, r, predecessor, run, m)
+		out := s.controller.Sources.measureAfter(access.ForRunning(s.ctx, q.tenant, r.StartVersion), q.environment, r, predecessor, run, m)
 		if pageerrors.Is(spec) {
 			s.notifyOfPageWait(q.objectKey, r, spec, &out.Measurement)
 		} else if spec.Outcomes != nil {

@@ -261,7 +261,7 @@ func collectServerItems(t *testing.T, offer func(string, ...any), complete func(
 		startHoist(t, "server", "--http", own, "--peer", freeAddress(t), "--gossip", gossip[i],
 			"--node-name", fmt.Sprint("server-", i), "--data-dir", t.TempDir(),
 			"--join", strings.Join(gossip, ","), "--bootstrap-expect", "2", "--disk-ballast", "0",
-			"--insecure-no-auth", "--insecure", "--webhooks-file", receivers)
+			"--insecure-no-auth", "--insecure", "--notification-allowlist", "127.0.0.1", "--webhooks-file", receivers)
 	}
 	does := func(args ...string) {
 		t.Helper()

@@ -66,7 +66,6 @@ type ClusterStatus struct {
 	Margin      string // CanLose as a readable sentence
 	Waiting     string // why this server does not serve evaluations yet; empty if it does
 	Insecure    bool   // traffic between the servers is not encrypted
-	InClear     bool   // the API is reachable from other machines without TLS
 	Members     []ClusterMember
 
 	CertificateExpires time.Time // expiry of the API certificate; zero if there is none
@@ -147,7 +146,7 @@ func (s clusterService) Status(_ context.Context, _ *hoistv1.ClusterStatusReques
 		Setup: status.Setup, RestoredAtMs: lastRestore(state), ExpiringTokens: expiringTokens(state, time.Now()),
 		ClusterId: status.ClusterID, ClusterName: status.ClusterName, NodeId: status.NodeID, NodeName: status.NodeName,
 		Role: status.Role, Leader: status.Leader, Term: status.Term, Commit: status.Commit, Applied: state.Index(),
-		Quorum: int32(status.Quorum), CanLose: int32(status.CanLose), Insecure: status.Insecure, InClear: status.InClear,
+		Quorum: int32(status.Quorum), CanLose: int32(status.CanLose), Insecure: status.Insecure,
 		Members: memberMessages(status.Members), DomainHash: state.DomainHash(), Version: s.version,
 		Margin: status.Margin, Waiting: status.Waiting, Position: s.position(state), SampledExperiments: countSampled(state),
 		StateSize: stateSizeMessage(state.Size(), status.StateQuota),

@@ -21,7 +21,7 @@ func withStubAnalysis(c *transport.Config) { c.Judge = stubAnalyzer{} }
 
 type stubAnalyzer struct{}
 
-func (stubAnalyzer) Reaches(string) error { return nil }
+func (stubAnalyzer) Reaches(_, _ string) error { return nil }
 
 func (stubAnalyzer) Results(x *model.Experiment, _ int64, _ bool) *hoistv1.ExperimentResults {
 	return &hoistv1.ExperimentResults{Verdict: "undecided", Words: x.Key + " is not decided yet"}

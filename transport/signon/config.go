@@ -28,11 +28,12 @@ type Config struct {
 	Tenant           string   `yaml:"tenant"`
 	Roles            []RoleOf `yaml:"roles"`
 
-	EmailDomains []string `yaml:"email_domains"` // only verified addresses of these domains may sign in; empty: any
+	EmailDomains []string `yaml:"email_domains"` // only verified addresses of these domains may sign in; empty or *: any
 	// for issuers whose administrators set addresses without marking them verified
 	TrustUnverifiedEmail bool `yaml:"trust_unverified_email"`
 
-	secret string
+	secret       string
+	ignoredRoles string
 }
 
 // RoleOf assigns a role to the members of a group, or to one user.
@@ -135,6 +136,7 @@ func (c *Config) check() error {
 			return fmt.Errorf("roles, entry %d: %s", i+1, problems[0].Message)
 		}
 	}
+	c.dropOpenRoles()
 	for _, domain := range c.EmailDomains {
 		if domain == "" || strings.ContainsAny(domain, "@*/, ") {
 			return fmt.Errorf("email_domains: invalid domain %q: write it as in example.com, and list each subdomain", domain)

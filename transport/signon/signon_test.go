@@ -23,6 +23,7 @@ import (
 const baseConfigYAML = `issuer: https://login.example.com
 client_id: hoist
 url: https://flags.example.com/flags/
+email_domains: ["*"]
 roles:
   - {group: "*", role: viewer}
   - {group: devs, role: editor, environments: [dev, staging]}
@@ -31,6 +32,9 @@ roles:
 
 func readConfig(t *testing.T, text string) (*Config, error) {
 	t.Helper()
+	if strings.Count(text, "email_domains") > 1 { // a test replaces that of baseConfigYAML
+		text = strings.Replace(text, `email_domains: ["*"]`, "", 1)
+	}
 	path := filepath.Join(t.TempDir(), "oidc.yaml")
 	require.NoError(t, os.WriteFile(path, []byte(text), 0o600))
 	return Read(path)

@@ -44,7 +44,7 @@ caBundle:
   key: ca.crt
 
 tls:
-  enabled: true
+  enabled: true                # false sets behind_proxy, for a service mesh that encrypts the traffic
   # A Secret with tls.crt, tls.key and ca.crt, as cert-manager writes it. If empty, the chart generates a CA and a certificate that are
   # valid for ten years. The certificate must cover 127.0.0.1, the Service, and the servers: *.NAME-servers.NAMESPACE.svc
   existingSecret: ""

@@ -2,7 +2,7 @@
 //
 // Invariant: a credential is sent only to the URL that it is configured for in the servers' metrics_file, and is removed from responses and
 // errors. Plans and the log never contain credentials, because the author of a plan could send them anywhere. A server with a metrics_file
-// queries only the URLs in it. A server without one queries any address except cloud metadata endpoints.
+// queries only the URLs in it. For a server without one, [Network] restricts private addresses.
 //
 //	book, err := access.Parse(document) // ci: {url: https://ci.example.com/api, bearer_token_file: /etc/hoist/ci.token}
 //	if err == nil {
@@ -140,7 +140,7 @@ func (reg *Registry) findByURL(address *url.URL) (*provider, error) {
 
 // RoundTrip implements http.RoundTripper.
 func (reg *Registry) RoundTrip(r *http.Request) (*http.Response, error) {
-	p, target, err := reg.resolve(r.URL, r.Method != http.MethodGet && !isPrometheusQuery(r))
+	p, target, err := reg.resolve(r.URL, isPost(r))
 	switch {
 	case err != nil && r.Body != nil: // a RoundTripper must close the request body, even on errors
 		return nil, errors.Join(err, r.Body.Close())
@@ -153,6 +153,9 @@ func (reg *Registry) RoundTrip(r *http.Request) (*http.Response, error) {
 	}
 	return p.send(r, target, p.transport)
 }
+
+// isPost reports whether r needs allow_post.
+func isPost(r *http.Request) bool { return r.Method != http.MethodGet && !isPrometheusQuery(r) }
 
 // isPrometheusQuery reports whether r is an instant query. It is a read, although the Prometheus client sends it with POST.
 func isPrometheusQuery(r *http.Request) bool {

@@ -29,6 +29,7 @@ import (
 	"github.com/hoistflags/hoist/rollout"
 	"github.com/hoistflags/hoist/rollout/internal/outage"
 	"github.com/hoistflags/hoist/rollout/internal/rejection"
+	"github.com/hoistflags/hoist/rollout/provider/access"
 )
 
 // Source is a rollout.Source, safe for concurrent use.
@@ -80,7 +81,7 @@ func (s *Source) instantQuery(ctx context.Context, q rollout.Query) (value model
 		return nil, nil, nil, fmt.Errorf("prometheus %s: %w", q.Address, err)
 	}
 	client := &queryClient{Client: plain}
-	value, warnings, infos, err = s.send(ctx, client, q)
+	value, warnings, infos, err = s.send(access.ForPrometheus(ctx), client, q)
 	if rejected, ok := errors.AsType[*apiv1.Error](err); ok && strings.TrimSpace(rejected.Detail) != "" { // its message omits the body
 		err = fmt.Errorf("%w: %s", err, rejection.Explanation([]byte(rejected.Detail)))
 	}

@@ -37,6 +37,8 @@ type Plans interface {
 type tenantPlans interface {
 	// Allows returns model.Problems if the tenant may not use what the plan names.
 	Allows(tenant string, plan *model.Plan) error
+	// AllowsBudget is Allows for an error budget.
+	AllowsBudget(tenant string, budget *model.Budget) error
 }
 
 // planProber is an optional interface of Plans that runs the queries of a dry run.
@@ -73,8 +75,8 @@ type sourcePlans interface {
 type Analyzer interface {
 	// Results analyzes an experiment at now, in Unix milliseconds. If history is set, it includes earlier data points.
 	Results(x *model.Experiment, now int64, history bool) *hoistv1.ExperimentResults
-	// Reaches returns an error if this server may not query the Prometheus server at address.
-	Reaches(address string) error
+	// Reaches returns an error if this server may not query the Prometheus server at address for a tenant.
+	Reaches(tenant, address string) error
 }
 
 // planner is the optional part of a Analyzer that computes sample sizes.

@@ -128,7 +128,7 @@ func ListExperiments(env *fsm.Environment, flag, state string) (out []*model.Exp
 func (e Experiments) PutMetric(ctx context.Context, req Request, scope model.Scope, m *model.OutcomeMetric) (*hoistv1.Receipt, error) {
 	return e.write(ctx, req, computedCommand(func(*fsm.State) (fsm.Command, error) {
 		if e.analyzer != nil && !m.PerUser() && len(m.Check()) == 0 {
-			if err := e.analyzer.Reaches(m.Prometheus.Endpoint()); err != nil {
+			if err := e.analyzer.Reaches(scope.Tenant, m.Prometheus.Endpoint()); err != nil {
 				return nil, FieldProblem("/prometheus/address", "metric.address", err.Error())
 			}
 		}

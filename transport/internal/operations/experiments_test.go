@@ -24,7 +24,7 @@ func (a *fixedAnalyzer) Results(*model.Experiment, int64, bool) *hoistv1.Experim
 	return &hoistv1.ExperimentResults{Verdict: a.verdict, Words: "no result yet"}
 }
 
-func (*fixedAnalyzer) Reaches(string) error { return errors.New("this address is not allowed") }
+func (*fixedAnalyzer) Reaches(_, _ string) error { return errors.New("this address is not allowed") }
 
 func (*fixedAnalyzer) Plan(context.Context, *hoistv1.PlanExperimentRequest) (*hoistv1.PlanExperimentResponse, error) {
 	return &hoistv1.PlanExperimentResponse{}, nil

@@ -76,6 +76,9 @@ func (rollouts Rollouts) SetBudget(ctx context.Context, req Request, r *hoistv1.
 		}
 		var err error
 		c.Budget, err = rollouts.plans.ParseBudget([]byte(r.GetBudget()))
+		if p, ok := rollouts.plans.(tenantPlans); ok && err == nil {
+			err = p.AllowsBudget(req.Caller.Tenant, c.Budget)
+		}
 		if err != nil {
 			return nil, err
 		}

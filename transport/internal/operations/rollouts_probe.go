@@ -11,6 +11,7 @@ import (
 	"github.com/hoistflags/hoist/fsm"
 	"github.com/hoistflags/hoist/fsm/definitions/pageerrors"
 	"github.com/hoistflags/hoist/fsm/model"
+	"github.com/hoistflags/hoist/rollout/provider/access"
 	hoistv1 "github.com/hoistflags/hoist/transport/api/hoist/v1"
 	"github.com/hoistflags/hoist/transport/apierror"
 	"github.com/hoistflags/hoist/transport/internal/measurement"
@@ -44,7 +45,7 @@ func (rollouts Rollouts) addProbes(
 		out.Warnings = append(out.Warnings, "no query was run, because you could not start this plan directly: "+apierror.From(err).Detail)
 		return
 	}
-	ctx, cancel := context.WithTimeout(ctx, probeTimeout)
+	ctx, cancel := context.WithTimeout(access.ForTenant(ctx, c.Tenant), probeTimeout)
 	defer cancel()
 	for i, result := range prober.Probe(ctx, c.Environment, r, metrics) {
 		m := result.Measurement

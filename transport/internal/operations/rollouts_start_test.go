@@ -34,6 +34,8 @@ func (p *probingPlans) Probe(_ context.Context, _ string, r *model.Rollout, metr
 
 func (p *probingPlans) Allows(string, *model.Plan) error { return p.tenantErr }
 
+func (p *probingPlans) AllowsBudget(string, *model.Budget) error { return p.tenantErr }
+
 func (p *probingPlans) MetricSources() []string { return []string{"main"} }
 
 // measuredCheckoutPlan has the metric errors, which queries the source main.

@@ -10,6 +10,7 @@ import (
 	"github.com/hoistflags/hoist/fsm"
 	"github.com/hoistflags/hoist/fsm/model"
 	"github.com/hoistflags/hoist/fsm/replay/duration"
+	"github.com/hoistflags/hoist/rollout/provider/access"
 	"github.com/hoistflags/hoist/transport/apierror"
 	"github.com/hoistflags/hoist/transport/internal/problem"
 	"github.com/hoistflags/hoist/transport/internal/warnings"
@@ -71,6 +72,7 @@ func (wr *writer) prepareGuard(ctx context.Context, w *checkedWrite, p *fsm.Prop
 		return &model.Error{Kind: apierror.KindUnimplemented, Op: cmd.Verb(), Detail: "this server cannot guard writes"}
 	}
 	w.guard.requested = g
+	ctx = access.ForTenant(ctx, target.Tenant)
 	var probed []string
 	if sampler, ok := prober.(baselineProber); ok && fsm.StartsGuard(cmd) {
 		env, _ := state.Environment(target.Tenant, target.Environment) // it has the guard's template
@@ -149,7 +151,7 @@ func (wr *writer) reportGuard(ctx context.Context, w *checkedWrite) {
 		}
 		m.GuardId, notes.warnings = g.ID, append(notes.warnings, warnings.Unmeasured(g)...)
 		if g.Suspect != "" && g.EndRevision != g.Revision && !notes.expected && !m.GetReplayed() { // a requested guard was tested already
-			notes.warnings = append(notes.warnings, wr.suspectWarnings(ctx, env.Key(), g)...)
+			notes.warnings = append(notes.warnings, wr.suspectWarnings(access.ForTenant(ctx, env.Tenant()), env.Key(), g)...)
 		}
 		return
 	}

@@ -24,7 +24,7 @@ func startThreeServers(t *testing.T, configure ...func(*processes.Server)) []*pr
 	children, err := processes.New(t.TempDir(), processes.ClusterSize)
 	require.NoError(t, err)
 	for _, c := range children {
-		c.NeedsTokens = true
+		c.NeedsTokens, c.Variables = true, []string{"HOIST_SERVER__NOTIFICATION_ALLOWLIST=127.0.0.1"} // for mocks of metrics
 		for _, change := range configure {
 			change(c)
 		}

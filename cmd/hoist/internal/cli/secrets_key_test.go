@@ -98,7 +98,8 @@ func TestSecretsKey_JoiningServerCreatesNone_Long(t *testing.T) {
 	address := hoisttest.Getenv(t, "HOIST_ADDR")
 	gossip := regexp.MustCompile(`"gossipAddr(?:ess)?": *"([^"]+)"`).FindStringSubmatch(mustRun(t, "cluster", "status", "-o", "json"))
 	require.NotNil(t, gossip)
-	startServerOnDataDir(t, second, "--node-name", "second", "--bootstrap-expect", "0", "--join", gossip[1])
+	startServerOnDataDir(t, second, "--node-name", "second", "--bootstrap-expect", "0", "--join", gossip[1],
+		"--gossip-key-file", filepath.Join(first, "gossip.key")) // each server has its own configuration folder
 	waitForOutput(t, `second: no secrets key.*\s+fix: copy the key file of first`, "doctor", "--addr", address)
 	require.NoFileExists(t, filepath.Join(second, "secrets.key"))
 }

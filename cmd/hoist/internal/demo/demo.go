@@ -194,7 +194,8 @@ func startCluster(ctx context.Context, a *command.App, r *demonstration, dir str
 	a.Timeout = 20 * time.Second
 	for _, c := range r.children {
 		c.Log, c.NeedsTokens = r.log, true
-		c.Variables = append(c.Variables, "HOIST_SERVER__ARCHIVE_RETENTION="+archiveRetention, "HOIST_SERVER__SECRETS_KEY_FILE="+keyFile)
+		c.Variables = append(c.Variables, "HOIST_SERVER__ARCHIVE_RETENTION="+archiveRetention, "HOIST_SERVER__SECRETS_KEY_FILE="+keyFile,
+			"HOIST_SERVER__NOTIFICATION_ALLOWLIST=127.0.0.1") // the demo's Prometheus, for checksTenant
 		if r.duration == 0 { // the level info logs every write
 			c.Variables = append(c.Variables, "HOIST_SERVER__LOG_LEVEL=warn")
 		}

@@ -232,11 +232,11 @@ func TestChart_ConnectsEdgesToTheirUpstream_Long(t *testing.T) {
 		"--data-dir=/var/lib/hoist --upstream=%s --env=a,b --drain-time=15s %s"
 	const service = "://flags-hoist.default.svc:7700"
 	for values, args := range map[string]string{
-		"{tls: {enabled: false}, edge: {" + edge + "}}": fmt.Sprintf(common, "http"+service, "--insecure-token"),
+		"{tls: {enabled: false}, edge: {" + edge + "}}": fmt.Sprintf(common, "http"+service, "--insecure-token --behind-proxy"),
 		"{tls: {existingSecret: tls, clientSecret: client}, edge: {" + edge + "}}": fmt.Sprintf(common, "https"+service,
-			"--ca-file=/etc/hoist/upstream/ca.crt --cert-file=/etc/hoist/client/tls.crt --key-file=/etc/hoist/client/tls.key"),
+			"--ca-file=/etc/hoist/upstream/ca.crt --cert-file=/etc/hoist/client/tls.crt --key-file=/etc/hoist/client/tls.key --behind-proxy"),
 		"edge: {standalone: true, upstream: {urls: ['https://x', 'https://y']}, extraArgs: [--tenant=acme], " + edge + "}": fmt.Sprintf(
-			common, "https://x,https://y", "--tenant=acme"),
+			common, "https://x,https://y", "--behind-proxy --tenant=acme"),
 	} {
 		objects := renderChart(t, values)
 		require.Equal(t, strings.Fields(args), objects["StatefulSet/flags-hoist-edge"].Spec.Template.Spec.Containers[0].Args)

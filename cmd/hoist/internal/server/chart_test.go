@@ -265,3 +265,8 @@ func TestChart_ScrapesAMetricsPortThatNoServicePublishes(t *testing.T) {
 	require.NoError(t, err, out)
 	require.NotRegexp(t, "METRICS_HTTP|metrics-http|relabelings", out)
 }
+
+func TestChart_SetsBehindProxyOnlyWithoutTLS(t *testing.T) {
+	require.Equal(t, "true", renderPod(t, "flags", "tls: {enabled: false}").expandVariables(t, "::1")["HOIST_SERVER__BEHIND_PROXY"])
+	require.NotContains(t, renderPod(t, "flags", "{}").expandVariables(t, "::1"), "HOIST_SERVER__BEHIND_PROXY")
+}

@@ -61,7 +61,7 @@ func (p plans) Parse(document []byte) (*model.Plan, []string, error) {
 	return plan, rollout.Warnings(plan), nil
 }
 
-// Allows returns an error if the tenant may not use one of the plan's webhooks.
+// Allows returns an error if the tenant may not use one of the plan's webhooks or addresses.
 func (p plans) Allows(tenant string, plan *model.Plan) error {
 	for i, name := range plan.Receivers() {
 		if !p.current.Load().receivers.Serves(name, tenant) {
@@ -69,7 +69,9 @@ func (p plans) Allows(tenant string, plan *model.Plan) error {
 				"webhook %q is restricted to other tenants in webhooks_file", name)}}
 		}
 	}
-	return nil
+	ctx, cancel := context.WithTimeout(context.Background(), lookupTimeout)
+	defer cancel()
+	return p.checkPrivateAddresses(ctx, tenant, plan)
 }
 
 // MetricSources returns the names of the entries of metrics_file.
@@ -118,7 +120,7 @@ type loadedIntegrations struct {
 	webhooksSum, metricsSum [sha256.Size]byte // file hashes, to detect changes
 }
 
-// readIntegrations reads both files. Without a webhooks file there are no webhooks, and without a metrics file any address may be queried.
+// readIntegrations reads both files. An empty path yields no webhooks or no metric sources.
 func readIntegrations(webhooksFile, metricsFile string) (*integrations, error) {
 	loaded, err := loadIntegrations(webhooksFile, metricsFile)
 	if err != nil {
@@ -126,7 +128,8 @@ func readIntegrations(webhooksFile, metricsFile string) (*integrations, error) {
 	}
 	c := &integrations{}
 	c.current.Store(loaded)
-	c.targets.Store(&targetConfig{sender: webhook.NewTargets(nil, outbound.Allowlist{})})
+	c.targets.Store(&targetConfig{sender: webhook.NewTargets(nil, outbound.Allowlist{}),
+		network: access.NewNetwork(outbound.Allowlist{}, nil)})
 	return c, nil
 }
 
@@ -161,7 +164,7 @@ func (i *integrations) Listeners(e *notify.Event) []string {
 
 // RoundTrip sends a metric query. It implements http.RoundTripper for the metric providers' clients.
 func (i *integrations) RoundTrip(r *http.Request) (*http.Response, error) {
-	return i.current.Load().providers.RoundTrip(r)
+	return i.targets.Load().network.Send(i.current.Load().providers, r)
 }
 
 // manualPages maps each file setting to the manual page that documents it.

@@ -93,7 +93,7 @@ standard output as soon as it serves. Port 0 selects a free port.`,
 	f.StringVar(&o.certificate.ClientCA, "tls-client-ca-file", "",
 		"PEM file with CAs; requires every client to present a certificate signed by one of them (mTLS)")
 	f.StringVar(&o.tlsMinVersion, "tls-min-version", tls12, "oldest TLS version that the edge accepts: 1.2 or 1.3")
-	f.BoolVar(&o.behindProxy, "behind-proxy", false, "do not warn about missing TLS, because a reverse proxy terminates it")
+	f.BoolVar(&o.behindProxy, "behind-proxy", false, behindProxyHelp)
 	f.StringVar(&o.dataDir, "data-dir", "./hoist-edge", "directory for the cached state of each environment")
 	input.DurationFlag(f, &o.cacheWait, "cache-wait", 0, time.Second,
 		"how long to wait for an upstream at startup before serving the files in --data-dir; 0 serves them at once")
@@ -123,7 +123,7 @@ standard output as soon as it serves. Port 0 selects a free port.`,
 // a later failure it closes everything opened so far.
 func runEdgeCommand(ctx context.Context, a *command.App, o *edgeOptions) (err error) {
 	checkErr := cmp.Or(checkNoAuth(o.http, o.insecure), checkPrefix(o.publicPrefix), checkTLS(o.certificate, o.tlsMinVersion),
-		o.checkLists())
+		checkEncrypted(o.http, o.certificate, o.behindProxy), o.checkLists())
 	if checkErr != nil {
 		return checkErr
 	}
@@ -179,7 +179,6 @@ func runEdgeCommand(ctx context.Context, a *command.App, o *edgeOptions) (err er
 	if err != nil {
 		return err
 	}
-	warnIfPlaintext(o.http, certReloader, o.behindProxy, logger)
 	scheme := "http://"
 	if certReloader != nil {
 		scheme, listener = "https://", certReloader.Listen(listener)

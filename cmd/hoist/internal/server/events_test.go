@@ -25,7 +25,7 @@ import (
 
 // startInstance starts a server over a data directory.
 func startInstance(t *testing.T, dir, address string) *Instance {
-	i, err := Start(t.Context(), Config{HTTP: address, NoAuth: true, Plaintext: true, Registry: prometheus.NewRegistry(),
+	i, err := Start(t.Context(), Config{HTTP: address, NoAuth: true, Registry: prometheus.NewRegistry(),
 		Cluster: cluster.Config{DataDir: dir, DiskBallast: -1, BootstrapExpect: 1, NodeName: "n1", Logger: slog.New(slog.DiscardHandler)}})
 	require.NoError(t, err)
 	return i

@@ -1,6 +1,7 @@
 package server
 
 import (
+	"cmp"
 	"math"
 	"time"
 
@@ -16,8 +17,8 @@ import (
 type experimentAnalyzer struct{ *integrations }
 
 // Reaches returns an error if the metric address is not allowed.
-func (a experimentAnalyzer) Reaches(address string) error {
-	return a.current.Load().providers.Covers(address)
+func (a experimentAnalyzer) Reaches(tenant, address string) error {
+	return cmp.Or(a.current.Load().providers.Covers(address), a.checkPrometheusAddress(tenant, address))
 }
 
 // Results analyzes an experiment's totals. history adds the time series and the breakdowns.

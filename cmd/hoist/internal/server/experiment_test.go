@@ -51,7 +51,7 @@ func startPrometheusWithErrorRates(t *testing.T) (url string) {
 
 func TestExperimentGet_ShowsEventIntake(t *testing.T) {
 	isolateConfig(t)
-	i, err := Start(t.Context(), Config{HTTP: "127.0.0.1:0", NoAuth: true, Plaintext: true,
+	i, err := Start(t.Context(), Config{HTTP: "127.0.0.1:0", NoAuth: true,
 		Cluster: cluster.Config{BootstrapExpect: 1, NodeName: "n1", Logger: slog.New(slog.DiscardHandler)}})
 	require.NoError(t, err)
 	defer func() { require.NoError(t, i.Close()) }()
@@ -85,7 +85,7 @@ func TestExperiment_DecidedByRealPrometheus(t *testing.T) {
 	source := startPrometheusWithErrorRates(t)
 	allowed, err := readIntegrations("", writeTempFile(t, "metrics.yaml", `prometheus: {url: "`+source+`"}`))
 	require.NoError(t, err)
-	i, err := Start(t.Context(), Config{HTTP: "127.0.0.1:0", NoAuth: true, Plaintext: true, Integrations: allowed,
+	i, err := Start(t.Context(), Config{HTTP: "127.0.0.1:0", NoAuth: true, Integrations: allowed,
 		now:     func() time.Time { return time.Now().Add(32*time.Minute + 10*time.Second) }, // three blocks of ten minutes are due
 		Cluster: cluster.Config{BootstrapExpect: 1, NodeName: "n1", Logger: slog.New(slog.DiscardHandler)}})
 	require.NoError(t, err)

@@ -36,13 +36,12 @@ type Config struct {
 	HTTP    string         // listen address of the API
 	Cluster cluster.Config // Store, Version and Registerer are filled in
 
-	Integrations *integrations         // webhooks and metric providers; nil means no webhooks and no address restrictions
+	Integrations *integrations         // webhooks and metric providers; nil means neither
 	Registry     *prometheus.Registry  // nil disables metrics
 	SignOn       *signon.Config        // OIDC single sign-on; nil disables it
 	PublicURL    string                // for links in notifications; empty: that of SignOn, if any
 	PublicPrefix string                // path under which a proxy publishes the API
 	Certificate  *certificate.Reloader // API certificate; nil disables TLS
-	Plaintext    bool                  // other machines can reach the API without TLS
 	NoAuth       bool                  // disables authentication
 	OpenMetrics  bool                  // serves all metrics without a token
 	NoFastPath   bool                  // serves all requests with net/http, for troubleshooting
@@ -152,7 +151,7 @@ func startComponents(ctx context.Context, early *transport.Listener, c Config) (
 	api, err := transport.NewCore(transport.Config{
 		Store: cfg.Store, Node: node, Ledger: auditArchiveOf(node.AuditArchive()),
 		Rollouts: auditArchiveOf(node.Rollouts()), Calendars: calendars{},
-		Admin: membership{node, c.Plaintext, c.Certificate, events.exporter, setup}, Plans: plans{c.Integrations},
+		Admin: membership{node, c.Certificate, events.exporter, setup}, Plans: plans{c.Integrations},
 		Judge: experimentAnalyzer{c.Integrations}, Events: events, Logger: cfg.Logger, Registry: c.Registry, Version: build.Version,
 		PublicPrefix: c.PublicPrefix, SignOn: c.SignOn, NoAuth: c.NoAuth, NoFastPath: c.NoFastPath,
 		NoPreview: c.NoPreview, OpenMetrics: c.OpenMetrics, Loaded: c.Loaded, Debug: c.Debug,

@@ -14,8 +14,7 @@ import (
 
 // membership adapts the cluster node to the API. It converts types, because package transport does not import package cluster.
 type membership struct {
-	node      *cluster.Node
-	plaintext bool // other machines send tokens to this server unencrypted
+	node *cluster.Node
 
 	certReloader *certificate.Reloader // nil without TLS
 	exporter     *export.Exporter      // nil if export is off
@@ -28,7 +27,7 @@ func (m membership) Status() service.ClusterStatus {
 	s := m.node.Status()
 	status := service.ClusterStatus{
 		ClusterID: s.ClusterID, ClusterName: s.ClusterName, NodeID: s.NodeID, NodeName: s.NodeName, Role: s.Role,
-		Leader: s.Leader, Term: s.Term, Commit: s.Commit, Quorum: s.Quorum, CanLose: s.CanLose, Insecure: s.Insecure, InClear: m.plaintext,
+		Leader: s.Leader, Term: s.Term, Commit: s.Commit, Quorum: s.Quorum, CanLose: s.CanLose, Insecure: s.Insecure,
 		Margin: s.Margin, Waiting: s.Waiting, NextVersion: s.Upgrade.Next, NextVersionAt: s.Upgrade.At, Upgrade: s.Upgrade.Description(),
 		SnapshotError: s.SnapshotError, UnloadableSnapshot: s.UnloadableSnapshot,
 		RecentElections: s.RecentElections, StateQuota: m.node.StateQuota(),

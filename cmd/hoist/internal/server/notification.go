@@ -7,6 +7,7 @@ import (
 	"context"
 	"errors"
 	"io/fs"
+	"net"
 	"os"
 	"path/filepath"
 
@@ -18,14 +19,17 @@ import (
 	"github.com/hoistflags/hoist/internal/notify/webhook"
 	"github.com/hoistflags/hoist/internal/system/outbound"
 	"github.com/hoistflags/hoist/internal/system/secrets"
+	"github.com/hoistflags/hoist/rollout/provider/access"
 )
 
-const allowlistHelp = "private or loopback destinations that notification targets may use: IP addresses, CIDR ranges, host names or *.DOMAIN, separated by commas"
+const allowlistHelp = "private or loopback destinations that notification targets may use, and metrics without a " +
+	"metrics_file: IP addresses, CIDR ranges, host names or *.DOMAIN, separated by commas"
 
 // targetConfig is the immutable result of secrets_key_file and notification_allowlist.
 type targetConfig struct {
-	keys   *secrets.Keyring // nil without a key file
-	sender *webhook.Targets
+	keys    *secrets.Keyring // nil without a key file
+	sender  *webhook.Targets
+	network *access.Network // for metrics without a metrics_file
 }
 
 func newTargetConfig(keys *secrets.Keyring, allowlist []string) (*targetConfig, error) {
@@ -33,7 +37,8 @@ func newTargetConfig(keys *secrets.Keyring, allowlist []string) (*targetConfig, 
 	if err != nil {
 		return nil, failure.New("--notification-allowlist 10.1.0.0/16,hooks.example.com", "notification_allowlist: %v", err)
 	}
-	return &targetConfig{keys: keys, sender: webhook.NewTargets(keys, allowed)}, nil
+	return &targetConfig{keys: keys, sender: webhook.NewTargets(keys, allowed),
+		network: access.NewNetwork(allowed, net.DefaultResolver.LookupNetIP)}, nil
 }
 
 // targetConfig reads the secrets keys and parses notification_allowlist.

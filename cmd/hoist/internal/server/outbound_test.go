@@ -60,10 +60,10 @@ func TestOutboundCA_Server(t *testing.T) {
 	mustFail(t, failure.ExitFailed,
 		"outbound_ca_file", "config", "check", "--outbound-ca-file", writeTempFile(t, "ca.pem", "no certificate"))
 	url, _ := startServer(t, "--outbound-ca-file", s.caFile, "--backup-s3", s.url+"/bucket",
-		"--webhooks-file",
+		"--notification-allowlist", "127.0.0.1", "--webhooks-file",
 		writeTempFile(t, "webhooks.yaml", fmt.Sprintf("chat: {url: %q, format: slack, events: [flag.*, rollout.*]}", s.url+"/webhook")),
 		"--oidc-file", writeTempFile(t, "oidc.yaml",
-			fmt.Sprintf("{issuer: %q, client_id: hoist, url: 'http://localhost', roles: [{group: '*', role: viewer}]}", s.url+"/issuer")))
+			fmt.Sprintf("{issuer: %q, client_id: hoist, url: 'http://localhost', roles: [{group: a, role: viewer}]}", s.url+"/issuer")))
 	mustRun(t, "health", "--current", "--wait")
 	hoisttest.Setenv(t, "HOIST_TOKEN", strings.TrimSpace(mustRun(t, "token", "bootstrap", "--owner", "ann")))
 	mustRun(t, "flag", "create", "beta", "--enabled", "--default", "off", "--wait")

@@ -13,7 +13,7 @@ import (
 
 func TestPublicURL_IsSharedWithSingleSignOn(t *testing.T) {
 	const address, file = "https://example.com/flags",
-		"issuer: https://id.example.com\nclient_id: hoist\nroles: [{group: '*', role: viewer}]\n"
+		"issuer: https://id.example.com\nclient_id: hoist\nroles: [{group: staff, role: viewer}]\n"
 	effective := func(setting, line string) (string, error) {
 		s := settings{PublicURL: setting, OIDCFile: filepath.Join(t.TempDir(), "oidc.yaml")}
 		require.NoError(t, os.WriteFile(s.OIDCFile, []byte(file+line), 0o600))

@@ -25,7 +25,7 @@ const outcomeRolloutPlan = `{"name": "%s", "flag": "checkout", "target": {"varia
 // Everything goes over the network: a real server, evaluations over OFREP and by the Go client, outcomes over the API and by the client.
 func TestGuardedRollout_DecidedByOutcomesOverNetwork(t *testing.T) {
 	var ahead atomic.Int64
-	i, err := Start(t.Context(), Config{HTTP: "127.0.0.1:0", NoAuth: true, Plaintext: true, Registry: prometheus.NewRegistry(),
+	i, err := Start(t.Context(), Config{HTTP: "127.0.0.1:0", NoAuth: true, Registry: prometheus.NewRegistry(),
 		now: func() time.Time { return time.Now().Add(time.Duration(ahead.Load())) },
 		Cluster: cluster.Config{
 			DataDir: t.TempDir(), DiskBallast: -1, BootstrapExpect: 1, NodeName: "n1", Logger: slog.New(slog.DiscardHandler),

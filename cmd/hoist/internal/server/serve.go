@@ -5,6 +5,8 @@ package server
 import (
 	"context"
 	"encoding/hex"
+	"errors"
+	"io/fs"
 	"os"
 	"path/filepath"
 	"strings"
@@ -128,8 +130,12 @@ func serve(ctx context.Context, a *command.App, s settings, reloadSettings func(
 	if err != nil {
 		return err
 	}
-	if warning := issuer.Warning(); warning != "" {
-		logger.Warn(warning, "fix", command.RestrictSignInHint)
+	if problem := issuer.IgnoredRoles(); problem != "" {
+		// A server with data must start, because its cluster may need it for a quorum.
+		if _, err := os.Stat(filepath.Join(s.DataDir, storage.IdentityFile)); errors.Is(err, fs.ErrNotExist) {
+			return s.openSignInError(problem)
+		}
+		logger.Error(problem+"; it is ignored", "fix", command.RestrictSignInHint)
 	}
 	if warning := s.prefixWarning(issuer); warning != "" {
 		logger.Warn(warning)
@@ -158,9 +164,9 @@ func serve(ctx context.Context, a *command.App, s settings, reloadSettings func(
 		SignOn: issuer, NoAuth: s.InsecureNoAuth, NoFastPath: s.NoFastPath, NoPreview: s.NoPreview,
 		NoFlagd: s.NoFlagd, NoUnleash: s.NoUnleash, Export: exportConfig,
 		TraceEvery: s.TraceEvery, beforeServing: s.createSecretsKey,
-		setup:       productionSetup{scheduled, hooks, drainTime, retention, issuer.Warning()}.report,
+		setup:       productionSetup{scheduled, hooks, drainTime, retention, issuer.IgnoredRoles()}.report,
 		Debug:       (&debugInfo{s, recent}).handler(),
-		Certificate: certReloader, Plaintext: warnIfPlaintext(s.HTTP, certReloader, s.BehindProxy, logger),
+		Certificate: certReloader,
 		Cluster: cluster.Config{
 			ClusterName: s.ClusterName, NodeName: s.NodeName, DataDir: s.DataDir, LogStore: storage.LogKind(s.LogStore),
 			PeerAddr: s.Peer, PeerAdvertise: s.PeerAdvertise, GossipAddr: s.Gossip, GossipAdvertise: s.GossipAdvertise,
@@ -207,6 +213,11 @@ func (s *settings) signOn() (*signon.Config, error) {
 		return nil, failure.New("fix the file; docs/operations/sign-in.md has examples", "oidc_file %s: %v", s.OIDCFile, err)
 	}
 	return c, nil
+}
+
+// openSignInError rejects an oidc_file that gives a role to every account of its issuer.
+func (s *settings) openSignInError(problem string) error {
+	return failure.New(command.RestrictSignInHint, "oidc_file %s: %s", s.OIDCFile, problem)
 }
 
 // gossipKey reads the 32-byte key that all servers share. It returns nil if gossip_key_file is not set.

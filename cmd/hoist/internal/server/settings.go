@@ -125,7 +125,7 @@ func serverOptions() []option {
 			"",
 			"PEM file with private CAs to trust, in addition to the system's, for the OIDC issuer, S3, webhooks, metric providers and traces",
 		},
-		{"behind_proxy", false, "do not warn about missing TLS, because a reverse proxy terminates it"},
+		{"behind_proxy", false, behindProxyHelp},
 		{"data_dir", "./hoist-data", "directory for all persistent data"},
 		{
 			"log_store", "",
@@ -160,8 +160,8 @@ func serverOptions() []option {
 		{
 			"metrics_file",
 			"",
-			"YAML file with the named metric sources that rollouts may query, and their credentials (without this file, rollouts " +
-				"may query any address, but without credentials)",
+			"YAML file with the named metric sources that rollouts may query, and their credentials (without this file, private " +
+				"addresses need notification_allowlist, except for the default tenant's Prometheus queries)",
 		},
 		{"oidc_file", "", "YAML file with the OpenID Connect issuer for single sign-on, and the role that each group of users gets"},
 		{
@@ -485,6 +485,7 @@ func (s *settings) check() error {
 		checkPrefix(s.PublicPrefix),
 		checkPublicURL(s.PublicURL),
 		checkTLS(s.certificateFiles(), s.TLSMinVersion),
+		checkEncrypted(s.HTTP, s.certificateFiles(), s.BehindProxy),
 	)
 	if checkErr != nil {
 		return checkErr
@@ -573,8 +574,8 @@ func Settings(a *command.App) *cobra.Command {
 			if err != nil {
 				return err
 			}
-			if warning := issuer.Warning(); warning != "" {
-				a.Notef("warning: %s; %s", warning, command.RestrictSignInHint)
+			if problem := issuer.IgnoredRoles(); problem != "" {
+				return s.openSignInError(problem)
 			}
 			if warning := s.prefixWarning(issuer); warning != "" {
 				a.Notef("warning: %s", warning)

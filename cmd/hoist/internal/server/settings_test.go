@@ -75,7 +75,7 @@ func TestSettings_RejectInvalidValues(t *testing.T) {
 		hoisttest.Setenv(t, "HOIST_SERVER__HTPP", "x")
 		mustFail(t, failure.ExitFailed, "unknown variable HOIST_SERVER__HTPP", "config", "check")
 	})
-	mustRun(t, "config", "check", "--http", "0.0.0.0:7700", "--peer", "10.0.0.1:7701", "--insecure")
+	mustRun(t, "config", "check", "--http", "0.0.0.0:7700", "--behind-proxy", "--peer", "10.0.0.1:7701", "--insecure")
 	mustFail(t, failure.ExitFailed, "--insecure-no-auth", "dev", "--http", "0.0.0.0:0", "--insecure-no-auth")
 }
 

@@ -1,7 +1,6 @@
 package server
 
 import (
-	"fmt"
 	"strings"
 	"testing"
 
@@ -10,20 +9,23 @@ import (
 	"github.com/hoistflags/hoist/cmd/hoist/internal/failure"
 )
 
-func TestSignIn_WarnsIfEveryAccountGetsRole(t *testing.T) {
+func TestSignIn_RejectsRoleForEveryAccountUnlessThereIsData(t *testing.T) {
 	const file = "issuer: http://127.0.0.1\nclient_id: hoist\nurl: https://flags.example.com\nroles: [{group: '*', role: editor}]\n"
-	const warning = "every account of http://127.0.0.1 gets the role editor"
-	for restriction, warnings := range map[string]int{"": 1, "email_domains: [example.com]": 0} {
-		t.Run(fmt.Sprint(warnings, " warnings"), func(t *testing.T) {
+	const problem = "the role editor is for every account of http://127.0.0.1"
+	isolateConfig(t)
+	open, dir := writeTempFile(t, "oidc.yaml", file), t.TempDir()
+	mustFail(t, failure.ExitFailed, problem, "config", "check", "--oidc-file", open)
+	mustFail(t, failure.ExitFailed, problem, "server", "--oidc-file", open, "--data-dir", dir, "--http", "127.0.0.1:0")
+	for _, c := range []struct {
+		domains string
+		reports int
+	}{{"email_domains: [example.com]", 0}, {"email_domains: ['*']", 0}, {"", 1}} { // the first start creates the data
+		t.Run(c.domains, func(t *testing.T) {
 			isolateConfig(t)
-			path := writeTempFile(t, "oidc.yaml", file+restriction)
-			checked := runHoist(t, "config", "check", "--oidc-file", path)
-			require.Equal(t, failure.ExitDone, checked.Code, checked.Stderr)
-			_, log := startServer(t, "--oidc-file", path, "--insecure-no-auth")
+			_, log := startServer(t, "--oidc-file", writeTempFile(t, "oidc.yaml", file+c.domains), "--data-dir", dir, "--insecure-no-auth")
 			waitFor(t, "the server leads", func() bool { return runHoist(t, "doctor").Code == failure.ExitDone })
-			for _, output := range []string{checked.Stderr, log.String(), mustRun(t, "doctor")} {
-				require.Equal(t, warnings, strings.Count(output, warning), output)
-				require.Equal(t, warnings, strings.Count(output, "set email_domains"), output)
+			for _, output := range []string{log.String(), mustRun(t, "doctor")} {
+				require.Equal(t, c.reports, strings.Count(output, problem), output)
 			}
 		})
 	}

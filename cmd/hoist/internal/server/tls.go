@@ -47,14 +47,14 @@ func openCertificate(f certificate.Files, logger *slog.Logger) (*certificate.Rel
 	return reloader, nil
 }
 
-// warnIfPlaintext reports whether other machines can send tokens to the API unencrypted, and logs a warning if so. The server cannot detect
-// a TLS-terminating proxy, so it relies on behind_proxy.
-func warnIfPlaintext(address string, certReloader *certificate.Reloader, behindProxy bool, logger *slog.Logger) bool {
-	if certReloader != nil || behindProxy || remote.Loopback(address) {
-		return false
+const behindProxyHelp = "allow a non-loopback address without TLS, because a reverse proxy or a service mesh terminates TLS"
+
+// checkEncrypted rejects an API to which other machines would send tokens unencrypted. The server cannot detect a proxy that terminates
+// TLS, so it relies on behind_proxy.
+func checkEncrypted(address string, f certificate.Files, behindProxy bool) error {
+	if f.Cert != "" || behindProxy || remote.Loopback(address) {
+		return nil
 	}
-	logger.Warn(
-		"tokens are sent unencrypted over the network: set tls_cert_file and tls_key_file, or behind_proxy if a proxy terminates TLS",
-		"http", address)
-	return true
+	return failure.New("hoist certificate create HOST --dir . and then --tls-cert-file and --tls-key-file, or --behind-proxy if a "+
+		"proxy terminates TLS", "http %s can be reached from other machines without TLS, which would expose tokens", address)
 }

@@ -3,7 +3,6 @@ package server
 import (
 	"crypto/tls"
 	"io"
-	"log/slog"
 	"net/http"
 	"os"
 	"os/exec"
@@ -15,7 +14,6 @@ import (
 	"github.com/stretchr/testify/require"
 	"google.golang.org/protobuf/types/known/emptypb"
 
-	"github.com/hoistflags/hoist/cluster"
 	"github.com/hoistflags/hoist/cmd/hoist/internal/failure"
 	"github.com/hoistflags/hoist/cmd/hoist/internal/hoisttest"
 	"github.com/hoistflags/hoist/evaluator"
@@ -159,38 +157,16 @@ func TestTLS_RejectsIncompleteSettings(t *testing.T) {
 	mustRun(t, "config", "check", "--tls-cert-file", in("node-1.pem"), "--tls-key-file", in("node-1.key"))
 }
 
-func TestTLS_WarnsAboutPlaintextAddress(t *testing.T) {
+func TestTLS_IsRequiredOnANetworkAddress(t *testing.T) {
 	isolateConfig(t)
 	in := createCertificates(t, "node-1")
-	files := certificate.Files{Cert: in("node-1.pem"), Key: in("node-1.key")}
-	for name, c := range map[string]struct {
-		address     string
-		files       certificate.Files
-		behindProxy bool
-		warns       bool
-	}{
-		"all clients reach the server": {address: "0.0.0.0:7700", warns: true},
-		"the network does":             {address: "10.0.0.1:7700", warns: true},
-		"it has TLS":                   {address: "0.0.0.0:7700", files: files},
-		"a proxy has TLS":              {address: "0.0.0.0:7700", behindProxy: true},
-		"this machine only":            {address: "127.0.0.1:7700"},
-	} {
-		t.Run(name, func(t *testing.T) {
-			var log syncBuffer
-			reloader, err := openCertificate(c.files, nil)
-			require.NoError(t, err)
-			require.Equal(t, c.warns, warnIfPlaintext(c.address, reloader, c.behindProxy, slog.New(slog.NewTextHandler(&log, nil))))
-			require.Equal(t, c.warns, strings.Contains(log.String(), "tls_cert_file"))
-		})
+	for _, address := range []string{"0.0.0.0:7700", ":7700", "192.0.2.10:7700"} {
+		mustFail(t, failure.ExitFailed, "hoist certificate create", "config", "check", "--http", address)
+		mustRun(t, "config", "check", "--http", address, "--behind-proxy")
+		mustRun(t, "config", "check", "--http", address, "--tls-cert-file", in("node-1.pem"), "--tls-key-file", in("node-1.key"))
 	}
-
-	// The server is configured as reachable from other machines, but listens only on loopback.
-	running, err := Start(t.Context(), Config{HTTP: "127.0.0.1:0", NoAuth: true, Plaintext: true,
-		Cluster: cluster.Config{BootstrapExpect: 1, NodeName: "node-1", Logger: slog.New(slog.DiscardHandler)}})
-	require.NoError(t, err)
-	defer func() { require.NoError(t, running.Close()) }()
-	hoisttest.Setenv(t, "HOIST_ADDR", running.Address())
-	require.Contains(t, mustRun(t, "cluster", "status"), "tokens reach node-1 without TLS")
-	waitFor(t, "it leads", func() bool { return runHoist(t, "doctor").Code == failure.ExitDone })
-	require.Equal(t, 1, strings.Count(mustRun(t, "doctor"), "--behind-proxy"))
+	mustRun(t, "config", "check", "--http", "127.0.0.1:7700")
+	edge := []string{"edge", "--upstream", "127.0.0.1:1", "--http", "192.0.2.10:7710", "--data-dir", t.TempDir()}
+	mustFail(t, failure.ExitFailed, "hoist certificate create", edge...)
+	mustFail(t, failure.ExitFailed, "no such address", append(edge, "--behind-proxy")...)
 }

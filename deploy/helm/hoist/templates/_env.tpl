@@ -36,6 +36,8 @@
 {{- if .Values.tls.enabled }}
 - {name: HOIST_SERVER__TLS_CERT_FILE, value: /etc/hoist/tls/tls.crt}
 - {name: HOIST_SERVER__TLS_KEY_FILE, value: /etc/hoist/tls/tls.key}
+{{- else }}
+- {name: HOIST_SERVER__BEHIND_PROXY, value: "true"}
 {{- end }}
 {{- /* For commands in the container, such as: kubectl exec flags-hoist-0 -- hoist cluster status */}}
 - {name: HOIST_ADDR, value: "{{ ternary "https" "http" .Values.tls.enabled }}://127.0.0.1:7700"}

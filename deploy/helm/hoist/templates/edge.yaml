@@ -115,6 +115,8 @@ spec:
         {{- if $tlsSecret }}
         - --tls-cert-file=/etc/hoist/tls/tls.crt
         - --tls-key-file=/etc/hoist/tls/tls.key
+        {{- else }}
+        - --behind-proxy
         {{- end }}
         {{- range $edge.extraArgs }}
         - {{ quote . }}

@@ -84,8 +84,7 @@ type ClusterStatusResponse struct {
 	Margin string `protobuf:"bytes,17,opt,name=margin,proto3" json:"margin,omitempty"`
 	// What this server is waiting for before it serves evaluations; empty if it is ready.
 	Waiting string `protobuf:"bytes,18,opt,name=waiting,proto3" json:"waiting,omitempty"`
-	// As far as this server knows, other machines reach its API without TLS, so tokens are sent in
-	// plaintext.
+	// Other machines reach the API without TLS. Only earlier releases start that way.
 	InClear bool `protobuf:"varint,19,opt,name=in_clear,json=inClear,proto3" json:"in_clear,omitempty"`
 	// The active state version. Releases that do not support it can no longer start.
 	ClusterVersion int32 `protobuf:"varint,20,opt,name=cluster_version,json=clusterVersion,proto3" json:"cluster_version,omitempty"`
@@ -570,15 +569,17 @@ type ServerSetup struct {
 	ArchiveRetentionMs int64 `protobuf:"varint,5,opt,name=archive_retention_ms,json=archiveRetentionMs,proto3" json:"archive_retention_ms,omitempty"`
 	// The sorted names of the receivers in webhooks_file.
 	Webhooks []string `protobuf:"bytes,6,rep,name=webhooks,proto3" json:"webhooks,omitempty"`
-	// Set if oidc_file gives a role to every account of the issuer.
+	// Set if oidc_file gives a role to every account of the issuer. The server ignores that role.
 	SignInWarning string `protobuf:"bytes,7,opt,name=sign_in_warning,json=signInWarning,proto3" json:"sign_in_warning,omitempty"`
 	// Why the last reload has failed; empty if it has succeeded, or if there was none.
 	ReloadError string `protobuf:"bytes,8,opt,name=reload_error,json=reloadError,proto3" json:"reload_error,omitempty"`
 	// How the bindings in this server's workloads_file differ from the cluster's; empty if they are
 	// the same.
 	WorkloadsDifference string `protobuf:"bytes,9,opt,name=workloads_difference,json=workloadsDifference,proto3" json:"workloads_difference,omitempty"`
-	unknownFields       protoimpl.UnknownFields
-	sizeCache           protoimpl.SizeCache
+	// One message for each template with a metric or a gate whose private address this server does not query.
+	BlockedTemplates []string `protobuf:"bytes,11,rep,name=blocked_templates,json=blockedTemplates,proto3" json:"blocked_templates,omitempty"`
+	unknownFields    protoimpl.UnknownFields
+	sizeCache        protoimpl.SizeCache
 }
 
 func (x *ServerSetup) Reset() {
@@ -679,6 +680,13 @@ func (x *ServerSetup) GetWorkloadsDifference() string {
 		return x.WorkloadsDifference
 	}
 	return ""
+}
+
+func (x *ServerSetup) GetBlockedTemplates() []string {
+	if x != nil {
+		return x.BlockedTemplates
+	}
+	return nil
 }
 
 // ScheduledBackups is the status of a server's backups to one destination.
@@ -1732,7 +1740,7 @@ const file_hoist_v1_cluster_proto_rawDesc = "" +
 	"\x04kind\x18\x03 \x01(\tR\x04kind\x12\x12\n" +
 	"\x04name\x18\x04 \x01(\tR\x04name\x12\x1d\n" +
 	"\n" +
-	"expires_ms\x18\x05 \x01(\x03R\texpiresMs\"\x9d\x03\n" +
+	"expires_ms\x18\x05 \x01(\x03R\texpiresMs\"\xca\x03\n" +
 	"\vServerSetup\x12 \n" +
 	"\vdevelopment\x18\x01 \x01(\bR\vdevelopment\x124\n" +
 	"\abackups\x18\x02 \x03(\v2\x1a.hoist.v1.ScheduledBackupsR\abackups\x12!\n" +
@@ -1744,7 +1752,8 @@ const file_hoist_v1_cluster_proto_rawDesc = "" +
 	"\bwebhooks\x18\x06 \x03(\tR\bwebhooks\x12&\n" +
 	"\x0fsign_in_warning\x18\a \x01(\tR\rsignInWarning\x12!\n" +
 	"\freload_error\x18\b \x01(\tR\vreloadError\x121\n" +
-	"\x14workloads_difference\x18\t \x01(\tR\x13workloadsDifference\"\xbe\x01\n" +
+	"\x14workloads_difference\x18\t \x01(\tR\x13workloadsDifference\x12+\n" +
+	"\x11blocked_templates\x18\v \x03(\tR\x10blockedTemplates\"\xbe\x01\n" +
 	"\x10ScheduledBackups\x12\x18\n" +
 	"\asetting\x18\x01 \x01(\tR\asetting\x12\x1f\n" +
 	"\vinterval_ms\x18\x02 \x01(\x03R\n" +

@@ -94,9 +94,6 @@ func clusterStatusCommand(a *command.App) *cobra.Command {
 		if s.GetInsecure() {
 			fmt.Fprintln(a.Stdout, "security   traffic between servers is not encrypted")
 		}
-		if s.GetInClear() {
-			a.Print("security   tokens reach %s without TLS (hoist doctor shows the fix)\n", s.GetNodeName())
-		}
 		fmt.Fprintln(a.Stdout)
 		v := membersView(s.GetMembers())
 		output.Table(a.Stdout, v.Header[:len(v.Header)-v.Wide], v.Rows)

@@ -419,11 +419,6 @@ func (d *diagnosis) checkTLS(s *hoistv1.ClusterStatusResponse) {
 		d.add(severity, "replace its files, for example with hoist certificate create; no restart is needed",
 			"the certificate of %s %s: it is valid until %s", s.GetNodeName(), verb, end.Format(time.RFC3339))
 	}
-	if s.GetInClear() {
-		d.add(cluster.SeverityWarning,
-			"set --tls-cert-file and --tls-key-file (see hoist certificate create), or --behind-proxy if a proxy terminates TLS",
-			"tokens travel to %s unencrypted: its API has no TLS and can be reached from other machines", s.GetNodeName())
-	}
 }
 
 // checkEventExport reports failing uploads and recent drops of a server's event export.

@@ -69,6 +69,7 @@ func (d *diagnosis) checkSetup(servers serverStatuses) {
 	d.showMemoryBudgets(servers)
 	d.checkNames(servers)
 	d.checkSignIn(servers)
+	d.checkBlockedTemplates(servers)
 	d.checkBackups(servers)
 }
 
@@ -91,7 +92,20 @@ func (d *diagnosis) checkSignIn(servers serverStatuses) {
 		if warning := s.GetSetup().GetSignInWarning(); !reported[warning] {
 			reported[warning] = true
 			names := servers.namesWhere(func(other *hoistv1.ServerSetup) bool { return other.GetSignInWarning() == warning })
-			d.add(cluster.SeverityWarning, command.RestrictSignInHint, "sign-in on %s: %s", names, warning)
+			d.add(cluster.SeverityWarning, command.RestrictSignInHint, "sign-in on %s: %s; it is ignored", names, warning)
+		}
+	}
+}
+
+// checkBlockedTemplates reports each template once that a server rejects because of a private address.
+func (d *diagnosis) checkBlockedTemplates(servers serverStatuses) {
+	reported := map[string]bool{}
+	for _, s := range servers {
+		for _, problem := range s.GetSetup().GetBlockedTemplates() {
+			if !reported[problem] {
+				reported[problem] = true
+				d.add(cluster.SeverityWarning, "change that setting on every server, and send SIGHUP", "%s", problem)
+			}
 		}
 	}
 }

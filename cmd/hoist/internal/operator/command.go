@@ -68,6 +68,13 @@ In a protected environment the operator opens a change request, and applies it w
 		}
 		o.log.Info("watching FlagSets", "kubernetes", cluster.Address, "namespace", cmp.Or(namespace, "all"), "hoist", n.Base)
 		o.run(ctx, interval)
+		if err := o.releaseDeletedNamespaces(context.WithoutCancel(ctx)); err != nil {
+			o.log.Warn(
+				"cannot release the FlagSets of deleted namespaces; if one stays in Terminating, remove their finalizers",
+				"error",
+				err,
+			)
+		}
 		return nil
 	})
 	return a.Remote(c)

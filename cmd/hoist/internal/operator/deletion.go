@@ -2,6 +2,7 @@ package operator
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 	"time"
@@ -10,6 +11,7 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/runtime"
 	"k8s.io/apimachinery/pkg/types"
+	"k8s.io/client-go/util/retry"
 )
 
 // Kubernetes deletes FlagSets together with their CRD or their namespace, and such a FlagSet looks like one that a user has deleted. This
@@ -42,8 +44,32 @@ func (o *operator) checkDeletion(ctx context.Context, set *flagSet) (mayPrune bo
 	if container == "" {
 		return isDue && err == nil, err
 	}
+	return false, o.releaseWith(ctx, set, container)
+}
+
+// releaseDeletedNamespaces removes the finalizers in the namespaces that Kubernetes is deleting. The operator calls it when it is stopped:
+// Kubernetes deletes the FlagSets of a namespace only after its pods are gone, so an operator in that namespace never sees their deletion.
+func (o *operator) releaseDeletedNamespaces(ctx context.Context) error {
+	return retry.RetryOnConflict(retry.DefaultRetry, func() error {
+		sets, _, failed := o.store.list(ctx)
+		for _, set := range sets {
+			if !slices.Contains(set.Finalizers, finalizer) {
+				continue
+			}
+			isDeleted, err := o.store.isNamespaceDeleted(ctx, set)
+			if isDeleted {
+				err = o.releaseWith(ctx, set, "its namespace")
+			}
+			failed = errors.Join(failed, err)
+		}
+		return failed
+	})
+}
+
+// releaseWith lets Kubernetes delete a FlagSet together with a container, without pruning.
+func (o *operator) releaseWith(ctx context.Context, set *flagSet, container string) error {
 	o.log.Info(set.String(), "message", "deleted with "+container+", so its flags and segments remain in hoist")
-	return false, o.store.setFinalizer(ctx, set, false)
+	return o.store.setFinalizer(ctx, set, false)
 }
 
 // deletedContainer returns "its CRD" or "its namespace" if Kubernetes is deleting that, and otherwise "".
@@ -54,15 +80,23 @@ func (s store) deletedContainer(ctx context.Context, set *flagSet) (string, erro
 	case isDeleted:
 		return "its CRD", nil
 	}
-	// A namespace that is being deleted admits no new objects.
-	switch err := s.createWarningEvent(ctx, set, "Deleted", "the FlagSet is deleted", metav1.DryRunAll); {
-	case apierrors.HasStatusCause(err, "NamespaceTerminating"):
+	switch isDeleted, err := s.isNamespaceDeleted(ctx, set); {
+	case isDeleted:
 		return "its namespace", nil
 	case err != nil:
 		return "", fmt.Errorf("nothing is pruned, because the state of the namespace is unknown; "+
 			"grant the RBAC rules of deploy/kubernetes/operator.yaml, or set spec.prune to false: %w", err)
 	}
 	return "", nil
+}
+
+// isNamespaceDeleted tries to create an event in a dry run, because a namespace that is being deleted admits no new objects.
+func (s store) isNamespaceDeleted(ctx context.Context, set *flagSet) (bool, error) {
+	err := s.createWarningEvent(ctx, set, "Deleted", "the FlagSet is deleted", metav1.DryRunAll)
+	if apierrors.HasStatusCause(err, "NamespaceTerminating") {
+		return true, nil
+	}
+	return false, err
 }
 
 // isCRDDeleted reads the discovery document, in which a CRD that is being deleted lacks the verb create.

@@ -6,6 +6,7 @@ import (
 	"regexp"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/require"
 
@@ -19,14 +20,33 @@ func (k kubeCluster) testOnlyUsersPrune(t *testing.T) {
 		t.Helper()
 		require.Contains(t, hoisttest.MustRun(t, "eval", key, "-e", "teams"), "served")
 	}
-	install := func(namespace string) {
+	install := func(namespace string) (stop func()) {
 		k.Kubectl(t, "", "create", "namespace", namespace)
 		k.Kubectl(t, "", "apply", "-n", namespace, "-f", repositoryRoot+"deploy/kubernetes")
-		k.startOperatorWithKubeconfig(t, "200ms", k.KubeconfigOf(t, namespace, "hoist-operator"))
+		stop = k.startOperatorWithKubeconfig(t, "200ms", k.KubeconfigOf(t, namespace, "hoist-operator"))
 		k.Kubectl(t, "", "config", "set-context", "--current", "--namespace", namespace)
 		k.applyFlagSet(t, namespace, "environment: teams, prune: true, flags: ["+configYAML(namespace, "served")+"]")
 		k.waitForReason(t, namespace, "Applied")
+		return stop
 	}
+
+	stop := install("restarted")
+	stop()
+	require.Contains(t, k.Kubectl(t, "", "get", "flagset", "restarted", "-o", "jsonpath={.metadata.finalizers}"), "prune")
+	k.Kubectl(t, "", "patch", "flagset", "restarted", "--type=merge", "-p", `{"metadata":{"finalizers":null}}`)
+
+	// The namespace controller stops the pods first, and deletes the FlagSets when the pods are gone.
+	stop = install("ordered")
+	k.Kubectl(t, "", "delete", "namespace", "ordered", "--wait=false")
+	require.Eventually(t, func() bool { // the API server learns of the deletion from a cache
+		probe := exec.Command("kubectl", "create", "configmap", "probe", "--dry-run=server", "--kubeconfig", k.Kubeconfig)
+		out, err := probe.CombinedOutput()
+		return err != nil && strings.Contains(string(out), "being terminated")
+	}, time.Minute, 50*time.Millisecond)
+	stop()
+	require.Empty(t, k.Kubectl(t, "", "get", "flagset", "ordered", "-o", "jsonpath={.metadata.finalizers[*]}"))
+	k.Kubectl(t, "", "delete", "flagsets", "--all", "--timeout=40s")
+	requireServed("ordered")
 
 	install("preview")
 	k.Kubectl(t, "", "delete", "namespace", "preview", "--wait=false")

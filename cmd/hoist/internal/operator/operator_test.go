@@ -9,6 +9,7 @@ import (
 	"os"
 	"regexp"
 	"strings"
+	"sync"
 	"sync/atomic"
 	"testing"
 	"time"
@@ -51,22 +52,27 @@ func (k kubeCluster) startOperatorWithInterval(t *testing.T, interval string) {
 	k.startOperatorWithKubeconfig(t, interval, k.KubeconfigOf(t, "default", "hoist-operator"))
 }
 
-func (k kubeCluster) startOperatorWithKubeconfig(t *testing.T, interval, kubeconfig string) {
+// startOperatorWithKubeconfig returns a function that stops the operator as SIGTERM does, and waits for its exit.
+func (k kubeCluster) startOperatorWithKubeconfig(t *testing.T, interval, kubeconfig string) (stop func()) {
 	t.Helper()
 	args := []string{"operator", "--kubeconfig", kubeconfig, "--interval", interval,
 		"--token", hoisttest.CreateToken(t, "kubernetes", "editor")}
-	ctx, stop := context.WithCancel(context.Background())
+	ctx, cancel := context.WithCancel(context.Background())
 	var log hoisttest.SyncBuffer
 	done := make(chan int)
 	go func() { done <- hoisttest.RunProgram(ctx, t, args, io.Discard, &log) }()
+	stop = sync.OnceFunc(func() {
+		cancel()
+		assert.Zero(t, <-done)
+	})
 	t.Cleanup(func() {
 		stop()
-		assert.Zero(t, <-done)
 		assert.NotContains(t, log.String(), "forbidden")
 		if t.Failed() {
 			t.Log(&log)
 		}
 	})
+	return stop
 }
 
 func configYAML(key, value string) string {

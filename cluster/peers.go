@@ -70,7 +70,7 @@ type peerState struct {
 	AppendsFail bool  `json:"appends_fail,omitempty"` // see Node.AppendError
 	TimeOffset  int64 `json:"time_offset,omitempty"`  // Node.TimeOffset in milliseconds
 
-	Quota quota.Quota `json:"quota,omitzero"` // its Config.StateQuota
+	Quota quota.Quota `json:"quota,omitzero"` // its own, not the smallest of the cluster
 }
 
 // localState returns this server's response to a status poll.
@@ -96,7 +96,7 @@ func (m *peerMonitor) localState() peerState {
 		Archiving: m.node.archives.catchingUp(state.Epoch()),
 		Queries:   true, Precomputes: true, Election: m.node.failover.localState(),
 		Links: m.node.links.localState(), AppendsFail: m.node.AppendError() != nil, TimeOffset: offset.Milliseconds(),
-		Quota: m.node.cfg.StateQuota,
+		Quota: m.node.quota.own(),
 	}
 }
 

@@ -12,17 +12,26 @@ import (
 type quotaMonitor struct {
 	node     *Node
 	gate     quota.Gate
+	raised   atomic.Pointer[quota.Quota] // replaces Config.StateQuota once a state was loaded; see [quota.Quota.Accommodating]
 	smallest atomic.Pointer[quota.Quota] // among the other servers; nil before the first poll
 }
 
 // StateQuota returns the smallest quota among this server and the last reports of the other members. It never blocks.
 func (n *Node) StateQuota() quota.Quota {
-	own := n.cfg.StateQuota
+	own := n.quota.own()
 	own.Server = n.cfg.NodeName
 	if other := n.quota.smallest.Load(); other != nil {
 		return own.Smaller(*other)
 	}
 	return own
+}
+
+// own returns the quota of this server.
+func (m *quotaMonitor) own() quota.Quota {
+	if raised := m.raised.Load(); raised != nil {
+		return *raised
+	}
+	return m.node.cfg.StateQuota
 }
 
 // update reads the quotas from the last polls. A member that is down keeps its quota, because it must load the state when it returns.
@@ -58,8 +67,10 @@ func (m *quotaMonitor) warnBeforeLoad() int64 {
 	return summary.Size
 }
 
+// warnIfExceeded is called with the size of each state that the server loads. It first raises a quota that yields to the state.
 func (m *quotaMonitor) warnIfExceeded(size int64) {
-	own := m.node.cfg.StateQuota
+	own := m.own().Accommodating(size)
+	m.raised.Store(&own)
 	if !own.IsExceededBy(size) {
 		return
 	}

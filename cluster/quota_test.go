@@ -83,6 +83,30 @@ func TestQuota_OversizedServerWarnsBeforeItLoadsAndStarts(t *testing.T) {
 	}
 }
 
+func TestQuota_FromTheMachineYieldsToTheLoadedState(t *testing.T) {
+	t.Parallel()
+	for _, hasSnapshot := range []bool{true, false} {
+		s := startSingleServer(t, nil)
+		s.write(putList("large", 5000))
+		if hasSnapshot {
+			s.snapshot()
+		}
+		size := s.state().Size()
+		s.stop()
+
+		s.config.StateQuota = quota.Quota{Bytes: 2 * size, Source: quota.FromMachine}
+		s.open(t)
+		require.Equal(t, 2*size, s.node.StateQuota().Bytes)
+		s.stop()
+
+		s.config.StateQuota.Bytes = size / 2
+		s.open(t)
+		s.write(putList("small", 100))
+		_, err := s.node.Propose(t.Context(), newProposal(t, putList("second", 5000)))
+		require.True(t, quota.IsRejection(err), "%v", err)
+	}
+}
+
 type lockedBuffer struct {
 	mu     sync.Mutex
 	buffer bytes.Buffer

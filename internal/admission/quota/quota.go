@@ -15,6 +15,9 @@ const (
 	// GoLimitFraction is the part of a container's memory that becomes Go's memory limit. The rest is for memory that Go does not track,
 	// such as mapped files.
 	GoLimitFraction = 0.9
+	// MachineFraction is the part of the machine's memory that becomes Go's memory limit if no limit is set. The rest is also for the
+	// operating system and other processes.
+	MachineFraction = 0.75
 
 	// fixedMemory is for what fsm.State.Size omits: the full request and audit tables of two states (96 MiB), the process with its newest
 	// log entries (24 MiB), 1,000 subscribers (16 MiB), and the garbage collector's headroom.
@@ -32,6 +35,7 @@ type Source string
 // The sources of a quota.
 const (
 	FromContainer Source = "container"
+	FromMachine   Source = "machine"
 	FromGoLimit   Source = "GOMEMLIMIT"
 	FromSetting   Source = "state_quota"
 )
@@ -61,6 +65,15 @@ func (q Quota) Smaller(other Quota) Quota {
 	return q
 }
 
+// Accommodating returns the quota for a server that loads a state of the given size. No operator has chosen a quota that follows from the
+// machine's memory, so it yields to a larger state, and leaves it as much to grow as after the first warning.
+func (q Quota) Accommodating(size int64) Quota {
+	if q.Source == FromMachine && q.IsExceededBy(size) {
+		q.Bytes = size * 100 / warningPercent
+	}
+	return q
+}
+
 // IsExceededBy reports whether a state of the given size is above the quota.
 func (q Quota) IsExceededBy(size int64) bool { return q.Bytes > 0 && size > q.Bytes }
 
@@ -71,7 +84,11 @@ func (q Quota) IsNear(size int64) bool { return q.Bytes > 0 && size >= q.Bytes/1
 func (q Quota) Remedy(size int64) string {
 	const step = 64 // MiB
 	wanted := size/warningPercent*100 + 1<<20
-	container := step * int64(math.Ceil(float64(GoLimitFor(wanted))/GoLimitFraction/(step<<20)))
+	fraction := GoLimitFraction
+	if q.Source == FromMachine {
+		fraction = MachineFraction
+	}
+	container := step * int64(math.Ceil(float64(GoLimitFor(wanted))/fraction/(step<<20)))
 	memory := fmt.Sprintf("give every server %d %s", container, phrase.MemoryNeeded)
 	switch q.Source {
 	case FromSetting:

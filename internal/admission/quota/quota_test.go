@@ -285,6 +285,7 @@ func TestRemedy_NamesMemoryThatEndsTheWarning(t *testing.T) {
 		require.False(t, quotaOfContainer(mebibytes).IsNear(size), size)
 	}
 	require.Contains(t, quota.Quota{Source: quota.FromSetting}.Remedy(80<<20), "set state_quota to 102MiB")
+	require.Contains(t, quota.Quota{Source: quota.FromMachine}.Remedy(80<<20), "640 MiB of memory, and restart")
 	require.Contains(t, quota.Quota{Source: quota.FromGoLimit}.Remedy(80<<20), "576 MiB of memory, set GOMEMLIMIT to 518MiB")
 }
 

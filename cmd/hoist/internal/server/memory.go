@@ -48,14 +48,27 @@ func tuneRuntime(gcPercent int, log *slog.Logger) {
 	if os.Getenv("GOMEMLIMIT") != "" {
 		return
 	}
-	limit, err := memlimit.FromCgroup()
+	limit, _, err := defaultMemoryLimit(memlimit.FromCgroup, memlimit.FromSystem)
+	if err != nil && log != nil {
+		log.Warn("cannot read how much memory is available; set GOMEMLIMIT", "error", err)
+	}
+	if limit > 0 {
+		debug.SetMemoryLimit(limit)
+	}
+}
+
+// defaultMemoryLimit derives Go's memory limit from the container's memory, or else from the machine's. It returns 0 if both are unknown.
+// With an error about the container, it still returns the limit for the machine.
+func defaultMemoryLimit(container, machine memlimit.Provider) (limit int64, source quota.Source, err error) {
+	bytes, err := container()
 	switch {
 	case err == nil:
-		debug.SetMemoryLimit(int64(min(float64(limit)*quota.GoLimitFraction, math.MaxInt64/2)))
+		return int64(min(float64(bytes)*quota.GoLimitFraction, math.MaxInt64/2)), quota.FromContainer, nil
 	case errors.Is(err, memlimit.ErrNoLimit), errors.Is(err, memlimit.ErrNoCgroup), errors.Is(err, memlimit.ErrCgroupsNotSupported):
-	case log != nil:
-		log.Warn("cannot read the cgroup memory limit; set GOMEMLIMIT if memory is limited", "error", err)
+		err = nil
 	}
+	bytes, machineErr := machine()
+	return int64(float64(bytes) * quota.MachineFraction), quota.FromMachine, errors.Join(err, machineErr)
 }
 
 // goMemoryLimit returns Go's memory limit in bytes, or 0 if there is none.
@@ -75,7 +88,8 @@ func quotaForMemory() quota.Quota {
 	case os.Getenv("GOMEMLIMIT") != "":
 		return quota.Quota{Bytes: quota.ForGoLimit(limit), Source: quota.FromGoLimit}
 	}
-	return quota.Quota{Bytes: quota.ForGoLimit(limit), Source: quota.FromContainer}
+	_, source, _ := defaultMemoryLimit(memlimit.FromCgroup, memlimit.FromSystem) // tuneRuntime has logged the error
+	return quota.Quota{Bytes: quota.ForGoLimit(limit), Source: source}
 }
 
 // setGCPercent sets GOGC unless it is set in the environment.

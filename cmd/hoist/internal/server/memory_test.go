@@ -2,13 +2,18 @@ package server
 
 import (
 	"bytes"
+	"math"
+	"os"
 	"runtime"
 	"runtime/debug"
 	"testing"
 	"testing/synctest"
 	"time"
 
+	"github.com/KimMachineGun/automemlimit/memlimit"
 	"github.com/stretchr/testify/require"
+
+	"github.com/hoistflags/hoist/internal/admission/quota"
 )
 
 func TestTuneRuntime_EnvironmentTakesPrecedence(t *testing.T) {
@@ -24,6 +29,35 @@ func TestTuneRuntime_EnvironmentTakesPrecedence(t *testing.T) {
 	t.Setenv("GOMAXPROCS", "")
 	tuneRuntime(serverGCPercent, nil)
 	require.Equal(t, minProcs, runtime.GOMAXPROCS(0))
+}
+
+func TestTuneRuntime_SetsALimitAndAQuotaByDefault(t *testing.T) {
+	defer debug.SetMemoryLimit(debug.SetMemoryLimit(math.MaxInt64))
+	t.Setenv("GOMEMLIMIT", "off")
+	tuneRuntime(serverGCPercent, nil)
+	require.Zero(t, quotaForMemory())
+	t.Setenv("GOMEMLIMIT", "")
+	tuneRuntime(serverGCPercent, nil)
+	require.Positive(t, quotaForMemory().Bytes)
+}
+
+func TestDefaultMemoryLimit_PrefersTheContainerToTheMachine(t *testing.T) {
+	failing := func(err error) memlimit.Provider { return func() (uint64, error) { return 0, err } }
+	for name, c := range map[string]struct {
+		container memlimit.Provider
+		limit     int64
+		source    quota.Source
+		err       error
+	}{
+		"container":         {memlimit.Limit(1000), 900, quota.FromContainer, nil},
+		"no limit":          {failing(memlimit.ErrNoLimit), 3000, quota.FromMachine, nil},
+		"unreadable cgroup": {failing(os.ErrPermission), 3000, quota.FromMachine, os.ErrPermission},
+	} {
+		limit, source, err := defaultMemoryLimit(c.container, memlimit.Limit(4000))
+		require.ErrorIs(t, err, c.err, name)
+		require.Equal(t, c.limit, limit, name)
+		require.Equal(t, c.source, source, name)
+	}
 }
 
 // Memory of a large write is released in the first quiet second, and memory that was still in use then is released later.

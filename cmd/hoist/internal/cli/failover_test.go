@@ -113,8 +113,8 @@ func TestStaleServer_ReadsWarnAndWritesFail(t *testing.T) {
 	}
 	t.Run("reads warn once and keep their exit code", func(t *testing.T) {
 		for _, line := range []string{
-			"flag list", "flag get gift-cards", "flag get missing", "export", "eval gift-cards", "token list", "rollout list",
-			"env list", "env policy", "audit list", "change list", "segment list",
+			"flag list", "flag get gift-cards", "flag get missing", "eval gift-cards", "token list", "rollout list",
+			"env list", "env policy", "audit list", "change list", "segment list", "flag list -o wide", "eval gift-cards -o json",
 		} {
 			want, quiet := run(line, node)
 			require.NotContains(t, quiet, "is stale", line)
@@ -124,10 +124,31 @@ func TestStaleServer_ReadsWarnAndWritesFail(t *testing.T) {
 				"%s: %s", line, stderr)
 		}
 	})
+	t.Run("exports and output for scripts fail unless they allow stale data", func(t *testing.T) {
+		for _, line := range []string{
+			"export", "audit export", "flag manifest", "flag get gift-cards -o json", "flag get gift-cards --json", "flag list -o name",
+			"flag history gift-cards -o json", "flag stale -o json", "flag usage gift-cards -o json", "segment list -o yaml",
+			"token list -o json", "rollout list -o json", "env list -o json", "audit list -o json", "change list -o json",
+			"member list -o json", "experiment list -o json", "guard list -o json", "route list -o json", "notification list -o json",
+		} {
+			got := runHoist(t, append(strings.Fields(line), "--addr", stale)...)
+			require.Equal(t, failure.ExitUnavailable, got.Code, "%s: %s", line, got.Stderr)
+			require.Empty(t, got.Stdout, line)
+			require.Contains(t, got.Stderr, "--allow-stale", line)
+
+			code, stderr := run(line+" --allow-stale", stale)
+			require.Zero(t, code, "%s: %s", line, stderr)
+			require.Contains(t, stderr, stale+" is stale", line)
+		}
+		for _, line := range []string{"audit export -o csv --allow-stale", "export --format sdk --allow-stale"} {
+			code, stderr := run(line, node)
+			require.Equal(t, failure.ExitUsage, code, "%s: %s", line, stderr)
+		}
+	})
 	t.Run("verdicts and read-modify-write commands fail", func(t *testing.T) {
 		commandLines := []string{
 			"diff " + shopExampleDir, "diff -o json " + shopExampleDir, "promotion diff dev staging",
-			"flag set gift-cards --description x", "flag undo gift-cards",
+			"flag set gift-cards --description x", "flag undo gift-cards", "env policy -o json",
 		}
 		for _, line := range commandLines {
 			code, stderr := run(line, stale)
@@ -135,7 +156,7 @@ func TestStaleServer_ReadsWarnAndWritesFail(t *testing.T) {
 		}
 	})
 	t.Run("a list prefers a current server", func(t *testing.T) {
-		for _, line := range []string{"flag list", "diff " + shopExampleDir} {
+		for _, line := range []string{"flag list", "export", "diff " + shopExampleDir} {
 			code, stderr := run(line, stale+","+node)
 			require.Zero(t, code, stderr)
 			require.NotContains(t, stderr, "is stale")

@@ -197,6 +197,9 @@ func (a *App) Connect() (*remote.Node, error) {
 	return remote.Dial(target)
 }
 
+// AllowStaleOption is the name of the option with which exports and the output for scripts accept the data of a stale server.
+const AllowStaleOption = "allow-stale"
+
 // warnStale prints the warning for a read from a stale server. The exit code does not change.
 func (a *App) warnStale(addr string, age time.Duration) {
 	a.Notef("warning: %s is stale: it was last confirmed as current %s ago, so newer changes may be missing (hoist cluster status)",

@@ -36,7 +36,10 @@ func (a *App) ShowPage(fill func(p *output.Page)) {
 }
 
 // ShowsTable reports whether the output is for a reader, and not for a program.
-func (a *App) ShowsTable() bool { return a.Output == "table" || a.Output == "wide" }
+func (a *App) ShowsTable() bool { return IsTable(a.Output) }
+
+// IsTable reports whether a value of -o selects a table.
+func IsTable(format string) bool { return format == "table" || format == "wide" }
 
 // Redraw clears the terminal, and prints a title and a table.
 func (a *App) Redraw(title string, header []string, rows [][]string) {

@@ -266,6 +266,7 @@ Three features have no top-level command:
 	root.SetCompletionCommandGroupID("other")
 	root.SetHelpFunc(func(c *cobra.Command, _ []string) { printHelp(c, false) })
 	root.SetHelpCommand(helpCommand())
+	addStaleOption(a, root)
 	addAliases(root)
 	addShortNames(a, root)
 	addOptionChecks(root)

@@ -12,6 +12,7 @@ import (
 	"google.golang.org/protobuf/encoding/protojson"
 
 	"github.com/hoistflags/hoist/cmd/hoist/internal/command"
+	"github.com/hoistflags/hoist/cmd/hoist/internal/failure"
 	"github.com/hoistflags/hoist/cmd/hoist/internal/output"
 	"github.com/hoistflags/hoist/cmd/hoist/internal/remote"
 	"github.com/hoistflags/hoist/fsm/model"
@@ -31,6 +32,9 @@ func auditExportCommand(a *command.App) *cobra.Command {
 "hoist audit verify --file" needs the JSON Lines of all tenants: export them with --tenant '*' and a token created with --everywhere.`,
 		Example: "  hoist audit export --since 2026-10-01 --until 2027-01-01 -o csv > audit.csv\n  hoist audit export --tenant '*' > audit.jsonl",
 		RunE: func(cmd *cobra.Command, _ []string) error {
+			if a.Output == "csv" && cmd.Flags().Changed(command.AllowStaleOption) {
+				return failure.Usage(cmd, "a CSV export always needs a quorum; use --allow-stale with -o json")
+			}
 			filter, err := o.build(a, cmd)
 			if err != nil {
 				return err

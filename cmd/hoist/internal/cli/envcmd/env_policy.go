@@ -179,7 +179,11 @@ func approversText(p *hoistv1.EnvironmentPolicy) string {
 }
 
 func showPolicy(ctx context.Context, a *command.App, n *remote.Node) error {
-	e, err := findEnvironment(ctx, n, &hoistv1.ReadOptions{Consistency: hoistv1.Consistency_CONSISTENCY_LOCAL}) // no write follows
+	read := &hoistv1.ReadOptions{Consistency: hoistv1.Consistency_CONSISTENCY_LINEARIZABLE}
+	if a.ShowsTable() { // no write follows, and no script depends on it
+		read.Consistency = hoistv1.Consistency_CONSISTENCY_LOCAL
+	}
+	e, err := findEnvironment(ctx, n, read)
 	if err != nil {
 		return err
 	}

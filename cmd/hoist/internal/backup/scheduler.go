@@ -60,6 +60,15 @@ type Store interface {
 	Clean(backup func(name string) bool)
 }
 
+// spaceLimited is a Store that shares its disk with the Raft log.
+type spaceLimited interface {
+	// Trim deletes the backups that exceed the store's limits, except the newest. An error means that no backup may be written.
+	Trim(ctx context.Context) error
+}
+
+// trimInterval is how often a spaceLimited store yields disk space to other data.
+const trimInterval = time.Minute
+
 const (
 	fileSuffix = ".backup"
 	timeLayout = "20060102T150405.000Z" // sorts chronologically
@@ -143,10 +152,17 @@ func (s *Scheduler) run(ctx context.Context) {
 	}
 	next := time.NewTimer(max(time.Until(newest.Add(s.every)), min(s.every, retryDelay)))
 	defer next.Stop()
+	trims := time.NewTicker(trimInterval)
+	defer trims.Stop()
 	for {
 		select {
 		case <-ctx.Done():
 			return
+		case <-trims.C:
+			if err := s.trim(ctx); err != nil { // the next backup fails with it if it lasts
+				s.logger.Debug("no disk space for backups", "place", s.to.String(), "error", err)
+			}
+			continue
 		case <-next.C:
 		}
 		wait := s.every
@@ -188,6 +204,9 @@ func (s *Scheduler) write(ctx context.Context, now time.Time) (name string, m cl
 	defer func() { <-s.semaphore }()
 	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
+	if err := s.trim(ctx); err != nil { // before the source writes its temporary copy to the same disk
+		return "", m, err
+	}
 	err = s.source.WithBackup(func(manifest cluster.Manifest, file *io.SectionReader) error {
 		m, s.cluster = manifest, manifest.ClusterID // a new server learns the ID when it joins
 		s.clean()
@@ -203,6 +222,13 @@ func (s *Scheduler) write(ctx context.Context, now time.Time) (name string, m cl
 	s.startedAt = time.Time{}
 	s.removeOldest(ctx, name)
 	return name, m, nil
+}
+
+func (s *Scheduler) trim(ctx context.Context) error {
+	if limited, ok := s.to.(spaceLimited); ok {
+		return limited.Trim(ctx)
+	}
+	return nil
 }
 
 // store verifies a backup, writes it to the destination, and compares what arrived there.
@@ -260,11 +286,8 @@ func (s *Scheduler) list(ctx context.Context) ([]string, error) {
 
 // createdAt parses the timestamp in the name of one of this server's backups. It returns the zero time for any other file.
 func (s *Scheduler) createdAt(name string) time.Time {
-	text, ours := strings.CutPrefix(name, s.prefix())
-	text, verify := strings.CutSuffix(text, fileSuffix)
-	at, err := time.Parse(timeLayout, text)
-	if !ours || !verify || err != nil {
+	if text, isOurs := strings.CutPrefix(name, s.prefix()); !isOurs || strings.Contains(text, "-") {
 		return time.Time{}
 	}
-	return at
+	return timeInName(name)
 }

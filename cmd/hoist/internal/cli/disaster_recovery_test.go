@@ -91,7 +91,7 @@ func TestClusterRecover_FromOneOfThreeServers_Long(t *testing.T) {
 	mustRun(t, "flag", "create", "after", "--addr", survivor.HTTP)
 	require.Contains(t, mustRun(t, "cluster", "status", "--addr", survivor.HTTP), "only one server")
 	require.Regexp(t, `(?s)cluster.freeze.*cluster.recover .*writes after 20`, mustRun(t, "audit", "list", "--addr", survivor.HTTP))
-	require.Regexp(t, `(?s)no scheduled backups.*restored or recovered at`, mustRun(t, "doctor", "--addr", survivor.HTTP))
+	require.Regexp(t, `(?s)are in the data directory.*restored or recovered at`, mustRun(t, "doctor", "--addr", survivor.HTTP))
 }
 
 func TestDoctor_SuggestsFixes_Long(t *testing.T) {

@@ -10,7 +10,7 @@ import (
 	"github.com/hoistflags/hoist/cmd/hoist/internal/failure"
 )
 
-// newBackups returns one scheduler per configured destination.
+// newBackups returns one scheduler per configured destination. Without one, backups go to the data directory.
 func newBackups(s *settings, registry *prometheus.Registry, logger *slog.Logger) ([]*backup.Scheduler, error) {
 	every, err := parseDuration("backup_every", s.BackupEvery)
 	if err != nil {
@@ -27,12 +27,17 @@ func newBackups(s *settings, registry *prometheus.Registry, logger *slog.Logger)
 		}
 		stores = append(stores, b)
 	}
-	if len(stores) == 0 {
+	switch {
+	case len(stores) > 0 && every == 0:
+		return nil, failure.New("--backup-every 24h, or neither --backup-dir nor --backup-s3",
+			"backup_dir and backup_s3 require a backup_every above 0")
+	case len(stores) == 0 && (every == 0 || s.DataDir == ""):
 		return nil, nil
-	}
-	if every == 0 || s.BackupKeep < 1 {
-		return nil, failure.New("--backup-every 24h --backup-keep 7, or no --backup-dir",
-			"backup_dir and backup_s3 require a backup_every above 0 and a backup_keep of at least 1")
+	case s.BackupKeep < 1:
+		return nil, failure.New("--backup-keep 7, or --backup-every 0s for no backups",
+			"invalid backup_keep %d: expected at least 1", s.BackupKeep)
+	case len(stores) == 0:
+		stores = append(stores, backup.DataFolder(s.DataDir, logger))
 	}
 	name := s.NodeName
 	if name == "" {

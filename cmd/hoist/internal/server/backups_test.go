@@ -53,3 +53,23 @@ func TestNewBackups_SchedulesEachDestination(t *testing.T) {
 		require.Equal(t, time.Hour.Milliseconds(), status.GetIntervalMs())
 	}
 }
+
+func TestNewBackups_DefaultsToTheDataDirectory(t *testing.T) {
+	for name, c := range map[string]struct {
+		settings     settings
+		destinations []string
+	}{
+		"default":             {settings{DataDir: "data", BackupEvery: "24h", BackupKeep: 7}, []string{"data_dir"}},
+		"another destination": {settings{DataDir: "data", BackupEvery: "24h", BackupKeep: 7, BackupDir: "other"}, []string{"backup_dir"}},
+		"turned off":          {settings{DataDir: "data", BackupEvery: "0"}, nil},
+		"no data directory":   {settings{BackupEvery: "24h", BackupKeep: 7}, nil},
+	} {
+		all, err := newBackups(&c.settings, prometheus.NewRegistry(), nil)
+		require.NoError(t, err, name)
+		var destinations []string
+		for _, b := range all {
+			destinations = append(destinations, b.Status(time.Now()).GetSetting())
+		}
+		require.Equal(t, c.destinations, destinations, name)
+	}
+}

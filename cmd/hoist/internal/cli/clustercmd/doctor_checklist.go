@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/hoistflags/hoist/cluster"
+	"github.com/hoistflags/hoist/cmd/hoist/internal/backup"
 	"github.com/hoistflags/hoist/cmd/hoist/internal/command"
 	hoistv1 "github.com/hoistflags/hoist/transport/api/hoist/v1"
 )
@@ -52,13 +53,16 @@ func (d *diagnosis) checkSetup(servers serverStatuses) {
 		mostMemory, webhooks = max(mostMemory, s.GetSetup().GetMemoryLimit()), append(webhooks, s.GetSetup().GetWebhooks()...)
 	}
 	webhooks = slices.Compact(slices.Sorted(slices.Values(webhooks)))
-	warn("set a memory limit for the container or the service, or GOMEMLIMIT",
+	warn("set GOMEMLIMIT to a size, or set a memory limit for the container or the service",
 		"no memory limit on %s: a large request can exhaust the machine's memory instead of being rejected",
 		func(s *hoistv1.ServerSetup) bool { return s.GetMemoryLimit() == 0 })
-	warn("give all servers the same memory limit", "a lower memory limit on %s than on other servers, although all hold the same state",
+	warn(
+		"give all servers the same memory, or the same GOMEMLIMIT",
+		"a lower memory limit on %s than on other servers, although all hold the same state",
 		func(s *hoistv1.ServerSetup) bool {
 			return s.GetMemoryLimit() > 0 && s.GetMemoryLimit() < mostMemory/10*9
-		})
+		},
+	)
 	warn("behind a load balancer, set drain_time to twice the time that it needs to notice a failed health check",
 		"drain_time is 0 on %s: a restart fails the requests that a load balancer still sends",
 		func(s *hoistv1.ServerSetup) bool { return s.GetDrainTimeMs() == 0 })
@@ -114,8 +118,18 @@ func (d *diagnosis) checkBlockedTemplates(servers serverStatuses) {
 // which only some servers write them.
 func (d *diagnosis) checkBackups(servers serverStatuses) {
 	without := servers.namesWhere(func(s *hoistv1.ServerSetup) bool { return len(s.GetBackups()) == 0 })
-	if servers.namesWhere(func(s *hoistv1.ServerSetup) bool { return len(s.GetBackups()) > 0 }) == "" {
-		d.add(cluster.SeverityWarning, "set backup_dir or backup_s3 on every server", "no scheduled backups on %s", without)
+	inDataDir := servers.namesWhere(func(s *hoistv1.ServerSetup) bool { return slices.ContainsFunc(s.GetBackups(), isInDataDir) })
+	elsewhere := servers.namesWhere(func(s *hoistv1.ServerSetup) bool {
+		return len(s.GetBackups()) > 0 && !slices.ContainsFunc(s.GetBackups(), isInDataDir)
+	})
+	switch {
+	case elsewhere != "":
+	case inDataDir != "":
+		d.add(cluster.SeverityWarning, "set backup_dir to another disk, or set backup_s3",
+			"the backups of %s are in the data directory, so they are lost with it", inDataDir)
+	default:
+		d.add(cluster.SeverityWarning, "on every server, set backup_every above 0, and set backup_dir or backup_s3",
+			"no scheduled backups on %s", without)
 	}
 	waiting := map[string][]string{} // by setting: the servers whose first backup is still to come, which share one finding
 	for _, s := range servers {
@@ -129,9 +143,14 @@ func (d *diagnosis) checkBackups(servers serverStatuses) {
 	}
 	for _, setting := range slices.Sorted(maps.Keys(waiting)) {
 		slices.Sort(waiting[setting])
-		d.checkBackupDestination("backups of "+strings.Join(waiting[setting], ", ")+" to "+setting, &hoistv1.ScheduledBackups{})
+		d.checkBackupDestination(
+			"backups of "+strings.Join(waiting[setting], ", ")+" to "+setting,
+			&hoistv1.ScheduledBackups{Setting: setting},
+		)
 	}
 }
+
+func isInDataDir(b *hoistv1.ScheduledBackups) bool { return b.GetSetting() == backup.DataDirSetting }
 
 func (d *diagnosis) checkBackupDestination(subject string, b *hoistv1.ScheduledBackups) {
 	const backupNow = "for a backup now: hoist cluster backup FILE"
@@ -140,6 +159,11 @@ func (d *diagnosis) checkBackupDestination(subject string, b *hoistv1.ScheduledB
 		newest = "the newest is " + roundedMillis(b.GetNewestAgeMs()) + " old"
 	}
 	switch {
+	case b.GetError() != "" && isInDataDir(b):
+		d.add(cluster.SeverityWarning, "free or add disk space, or set backup_dir or backup_s3; the server retries within ten minutes",
+			"%s fail, and %s: %s", subject, newest, b.GetError())
+	case b.NewestAgeMs == nil && isInDataDir(b): // unlike a configured destination, it is known to be writable
+		d.add(cluster.SeverityOK, "", "%s: the first runs within ten minutes of the server's start", subject)
 	case b.GetError() != "":
 		d.add(cluster.SeverityWarning, "repair the destination or its credentials; the server retries within ten minutes",
 			"%s fail, and %s: %s", subject, newest, b.GetError())

@@ -18,6 +18,9 @@ func TestDoctor_ChecksProductionChecklist(t *testing.T) {
 		return &setup{MemoryLimit: 1 << 30, DrainTimeMs: 1, ArchiveRetentionMs: 1, Webhooks: []string{"pager"},
 			Backups: []*hoistv1.ScheduledBackups{{Setting: "backup_s3", IntervalMs: 24 * hour, NewestAgeMs: &hour}}}
 	}
+	inDataDir := func(failure string) []*hoistv1.ScheduledBackups {
+		return []*hoistv1.ScheduledBackups{{Setting: "data_dir", IntervalMs: 24 * hour, Error: failure}}
+	}
 	for name, c := range map[string]struct {
 		edit    func(a, b *setup)
 		warning string
@@ -26,6 +29,9 @@ func TestDoctor_ChecksProductionChecklist(t *testing.T) {
 		"development":            {func(a, b *setup) { a.Reset(); b.Reset(); a.Development, b.Development = true, true }, ""},
 		"backups on one server":  {func(a, _ *setup) { a.Backups = nil }, ""},
 		"no backups":             {func(a, b *setup) { a.Backups, b.Backups = nil, nil }, "no scheduled backups on a, b"},
+		"default backups":        {func(a, b *setup) { a.Backups, b.Backups = inDataDir(""), inDataDir("") }, "of a, b are in the data directory"},
+		"default on one server":  {func(a, _ *setup) { a.Backups = inDataDir("") }, ""},
+		"no space for backups":   {func(a, _ *setup) { a.Backups = inDataDir("full") }, "a to data_dir fail, and there is none yet: full"},
 		"no backup yet":          {func(a, _ *setup) { a.Backups[0].NewestAgeMs = nil }, "a to backup_s3: there is none yet"},
 		"failing backups":        {func(a, _ *setup) { a.Backups[0].Error = "denied" }, "fail, and the newest is 1h old: denied"},
 		"old backup":             {func(a, _ *setup) { a.Backups[0].NewestAgeMs = new(48 * hour) }, "overdue: the newest is 48h old"},

@@ -25,3 +25,8 @@ export function forClient({ key, metadata }: Flag, { value, reason, variant, lab
     metadata: { ...metadata, ...(label?.startsWith("experiment/") && { "hoist.label": label }) },
   };
 }
+
+/** Returns the result of `clientFlags` as JSON that is safe inside a `<script>` element. No result becomes `null`. */
+export function serializeClientFlags(flags: ClientFlags | undefined): string {
+  return JSON.stringify(flags ?? null).replaceAll("<", "\\u003c");
+}

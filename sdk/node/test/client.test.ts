@@ -7,7 +7,7 @@ import { md5, sha1 } from "../src/evaluator/hashes.js";
 import type { Clause } from "../src/evaluator/index.js";
 import { utf8 } from "../src/evaluator/text.js";
 import { Flags } from "../src/hoisttest.js";
-import { Client, type Context, type Options } from "../src/index.js";
+import { Client, serializeClientFlags, type Context, type Options } from "../src/index.js";
 import { flag, quiet } from "./helpers.js";
 
 function fail(): never {
@@ -100,6 +100,13 @@ test("hoisttest: values are client-visible", () => {
     bootstrap?.flags.map((flag) => flag.key),
     ["a", "b"],
   );
+});
+
+test("serializeClientFlags: no value can end a script element", () => {
+  const bootstrap = new Flags({ banner: "</script><!--" }).clientFlags();
+  assert.doesNotMatch(serializeClientFlags(bootstrap), /</);
+  assert.deepEqual(JSON.parse(serializeClientFlags(bootstrap)), bootstrap);
+  assert.equal(serializeClientFlags(undefined), "null");
 });
 
 test("hoisttest: resolves segments and prerequisites, and records exposures", async () => {

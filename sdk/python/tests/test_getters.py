@@ -1,6 +1,7 @@
 """Getters, Python-specific types, invalid input, and hoisttest."""
 
 import hashlib
+import json
 import math
 import ssl
 import time
@@ -16,7 +17,7 @@ from uuid import UUID
 import pytest
 from support import HEAD, PATIENCE, STAFF, Connect, Heard, Scripted, record, snapshot
 
-from hoistflags import Client, Exposure
+from hoistflags import Client, Exposure, serialize_client_flags
 from hoistflags._evaluator.values import lower
 from hoistflags.hoisttest import Flags, Tracked
 
@@ -241,3 +242,12 @@ def test_getters_warn_about_a_default_of_the_wrong_type(
 def test_hoisttest_define_names_the_command_that_converts_flag_files() -> None:
     with pytest.raises(ValueError, match="hoist export --format sdk --from"):
         Flags().define({"key": "f", "type": "boolean", "enabled": True, "default": "off"})
+
+
+def test_serialized_client_flags_cannot_end_a_script_element() -> None:
+    bootstrap = Flags().set("banner", "</script><!--").client_flags()
+    text = serialize_client_flags(bootstrap)
+    assert "script" in text
+    assert "<" not in text
+    assert json.loads(text) == bootstrap
+    assert serialize_client_flags(None) == "null"

@@ -10,7 +10,19 @@ A Client subscribes to one environment and evaluates flags in memory. During a n
 
 from ._client import Client, NotReadyError
 from ._evaluator import Context, ErrorCode, Reason
-from ._getters import ContextLike, Details, Exposure
+from ._getters import ContextLike, Details, Exposure, serialize_client_flags
 from ._live import Event, Status
 
-__all__ = ["Client", "Context", "ContextLike", "Details", "ErrorCode", "Event", "Exposure", "NotReadyError", "Reason", "Status"]
+__all__ = [
+    "Client",
+    "Context",
+    "ContextLike",
+    "Details",
+    "ErrorCode",
+    "Event",
+    "Exposure",
+    "NotReadyError",
+    "Reason",
+    "Status",
+    "serialize_client_flags",
+]

@@ -1,6 +1,7 @@
 """The typed getters: they evaluate a flag, check its type and call the hooks. On any error they return the caller's default."""
 
 import inspect
+import json
 from collections.abc import Callable, Iterable, Mapping
 from contextlib import suppress
 from dataclasses import dataclass
@@ -103,6 +104,11 @@ def context_problem(context: object) -> str:
 def is_plain_function(value: object) -> bool:
     """Return whether value is a synchronous callable. A coroutine would never be awaited."""
     return callable(value) and not inspect.iscoroutinefunction(value)
+
+
+def serialize_client_flags(flags: Mapping[str, Any] | None) -> str:
+    """Return the result of client_flags as JSON that is safe inside a <script> element. None becomes null."""
+    return json.dumps(flags, separators=(",", ":")).replace("<", "\\u003c")
 
 
 def _for_client(flag: Flag, result: Result) -> dict[str, Any]:

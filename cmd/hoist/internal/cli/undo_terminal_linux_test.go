@@ -74,3 +74,13 @@ func TestFlagTarget_AsksAtTerminalBeforePastEndDate(t *testing.T) {
 		require.Contains(t, mustRun(t, "eval", "reports", "--user", "acme"), step[1])
 	}
 }
+
+func TestClusterRemove_AsksAtTerminalIfTheServerIsAlive(t *testing.T) {
+	t.Parallel()
+	startDevServer(t)
+	name := strings.TrimSpace(mustRun(t, "cluster", "members", "-o", "name"))
+	require.Regexp(t, `(?s)is alive.*Continue\?.*not confirmed`, replyOnTerminal(t, "n", "cluster", "remove", name))
+	// The server rejects the removal of the only member.
+	require.NotContains(t, replyOnTerminal(t, "n", "cluster", "remove", name, "--yes"), "Continue?")
+	require.NotContains(t, runHoist(t, "cluster", "remove", name).Stderr, "is alive")
+}

@@ -218,24 +218,51 @@ func clusterJoinCommand(a *command.App) *cobra.Command {
 // clusterRemoveCommand can be sent to any server, including the one to remove, because the leader executes it. A leader transfers
 // leadership before it is removed.
 func clusterRemoveCommand(a *command.App) *cobra.Command {
-	var force bool
+	var force, yes bool
 	c := &cobra.Command{
 		Use:   "remove NAME|ID",
 		Short: "Permanently remove a server from the cluster",
 		Long: `Permanently remove a server from the cluster. A stopped server remains a member and rejoins when it restarts, so remove only a server that
-will never return. The command fails if too few healthy servers would remain for a quorum.`,
+will never return. The command fails if too few healthy servers would remain for a quorum. At a terminal, it asks before it removes a
+server that is alive.`,
 		Example: "  hoist cluster remove node-3",
 		Args:    command.Takes("NAME"),
 	}
 	c.Flags().BoolVar(&force, "force", false, "remove the server even if the cluster may lose its quorum")
-	c.Flags().Bool("yes", false, "confirm the removal; this is the default, because the command never prompts")
+	c.Flags().BoolVar(&yes, "yes", false, "do not ask before removing a server that is alive")
 	return clusterCommand(a, c, func(ctx context.Context, n *remote.Node, args []string) error {
+		if terminal := a.Terminal(c); terminal != nil && !yes {
+			listed, err := n.Cluster.Members(ctx, &hoistv1.MembersRequest{})
+			if err != nil {
+				return err
+			}
+			if removesLiveServer(listed.GetMembers(), args[0]) {
+				a.Notef("warning: %s is alive; once removed, it can return only with an empty data directory", args[0])
+				if err := a.AskToContinue(ctx, terminal, "the same command with --yes"); err != nil {
+					return err
+				}
+			}
+		}
 		if _, err := n.Cluster.Remove(ctx, &hoistv1.RemoveRequest{Id: args[0], Force: force}); err != nil {
 			return err
 		}
 		a.Print("%s is no longer a member\n", args[0])
 		return nil
 	})
+}
+
+// removesLiveServer reports whether the member with a name or ID is alive. Of several with that name, the leader removes the failed one.
+func removesLiveServer(members []*hoistv1.Member, name string) (isAlive bool) {
+	for _, m := range members {
+		if m.GetId() != name && m.GetName() != name {
+			continue
+		}
+		if m.GetHealth() != "alive" {
+			return false
+		}
+		isAlive = true
+	}
+	return isAlive
 }
 
 func clusterTransferCommand(a *command.App) *cobra.Command {

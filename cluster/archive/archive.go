@@ -184,6 +184,16 @@ func (a *Archive) quarantine(path string, seq uint64, why error) error {
 	return nil
 }
 
+// Size returns the bytes of all events, without their indexes.
+func (a *Archive) Size() (bytes int64) {
+	a.mu.RLock()
+	defer a.mu.RUnlock()
+	for _, s := range a.segments {
+		bytes += s.size
+	}
+	return bytes
+}
+
 // Head returns the sequence number and hash of the newest event, or 0 and an all-zero hash for an empty archive.
 func (a *Archive) Head() (seq uint64, hash string) {
 	a.mu.RLock()

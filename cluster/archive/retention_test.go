@@ -24,6 +24,15 @@ func TestExpire(t *testing.T) {
 	a, all, dir := archiveWithEvents(t, total)
 	first, err := os.ReadFile(filepath.Join(dir, "00000000000000000001.rows"))
 	require.NoError(t, err)
+	rows, err := filepath.Glob(filepath.Join(dir, "*.rows"))
+	require.NoError(t, err)
+	var size int64
+	for _, path := range rows {
+		info, err := os.Stat(path)
+		require.NoError(t, err)
+		size += info.Size()
+	}
+	require.Equal(t, size, a.Size())
 	expire := func(cutoff int64, keepFrom uint64) int {
 		files, err := a.Expire(cutoff, keepFrom)
 		require.NoError(t, err)

@@ -54,6 +54,7 @@ var optionGuesses = map[string][]string{
 	"type":    {"--kind"},
 	"key":     {"--user KEY"},
 	"search":  {"--query TEXT"},
+	"stale":   {"--allow-stale"},
 }
 
 // commandOptionAliases is optionAliases for single commands.

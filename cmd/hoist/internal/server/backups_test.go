@@ -3,6 +3,7 @@ package server
 import (
 	"os"
 	"path/filepath"
+	"strings"
 	"testing"
 	"time"
 
@@ -72,4 +73,17 @@ func TestNewBackups_DefaultsToTheDataDirectory(t *testing.T) {
 		}
 		require.Equal(t, c.destinations, destinations, name)
 	}
+}
+
+func TestDoctor_OnlyAdvisesAnotherDiskForTheDefaultsOfOneServer(t *testing.T) {
+	isolateConfig(t)
+	startServer(t, "--insecure-no-auth", "--node-name", "one")
+	mustRun(t, "health", "--current", "--wait")
+	findings := mustRun(t, "doctor")
+	require.Contains(t, findings, "the backups of one are in the data directory")
+	require.NotRegexp(t, "no scheduled backups|no quota|no memory limit|drain_time|archive_retention", findings)
+	mustRun(t, "flag", "create", "audited")
+	waitFor(t, "the server reports the size of its archives", func() bool {
+		return strings.Contains(mustRun(t, "cluster", "status", "-o", "json"), `"archiveBytes"`)
+	})
 }

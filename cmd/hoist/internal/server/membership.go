@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/hoistflags/hoist/cluster"
+	"github.com/hoistflags/hoist/cluster/archive"
 	"github.com/hoistflags/hoist/cmd/hoist/internal/export"
 	"github.com/hoistflags/hoist/internal/system/certificate"
 	hoistv1 "github.com/hoistflags/hoist/transport/api/hoist/v1"
@@ -38,6 +39,11 @@ func (m membership) Status() service.ClusterStatus {
 	}
 	if m.setup != nil {
 		status.Setup = m.setup()
+		for _, a := range []*archive.Archive{m.node.AuditArchive(), m.node.Rollouts()} {
+			if a != nil && !status.Setup.GetDevelopment() {
+				status.Setup.ArchiveBytes += a.Size()
+			}
+		}
 	}
 	if m.exporter != nil {
 		status.ExportProblem = m.exporter.Problem()

@@ -567,6 +567,8 @@ type ServerSetup struct {
 	DrainTimeMs  int64 `protobuf:"varint,4,opt,name=drain_time_ms,json=drainTimeMs,proto3" json:"drain_time_ms,omitempty"`
 	// 0 if archived events are kept forever.
 	ArchiveRetentionMs int64 `protobuf:"varint,5,opt,name=archive_retention_ms,json=archiveRetentionMs,proto3" json:"archive_retention_ms,omitempty"`
+	// The size of the archived audit events and rollout history, without their indexes.
+	ArchiveBytes int64 `protobuf:"varint,12,opt,name=archive_bytes,json=archiveBytes,proto3" json:"archive_bytes,omitempty"`
 	// The sorted names of the receivers in webhooks_file.
 	Webhooks []string `protobuf:"bytes,6,rep,name=webhooks,proto3" json:"webhooks,omitempty"`
 	// Set if oidc_file gives a role to every account of the issuer. The server ignores that role.
@@ -654,6 +656,13 @@ func (x *ServerSetup) GetArchiveRetentionMs() int64 {
 	return 0
 }
 
+func (x *ServerSetup) GetArchiveBytes() int64 {
+	if x != nil {
+		return x.ArchiveBytes
+	}
+	return 0
+}
+
 func (x *ServerSetup) GetWebhooks() []string {
 	if x != nil {
 		return x.Webhooks
@@ -692,7 +701,7 @@ func (x *ServerSetup) GetBlockedTemplates() []string {
 // ScheduledBackups is the status of a server's backups to one destination.
 type ScheduledBackups struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// The setting that names the destination: backup_dir or backup_s3.
+	// The setting that names the destination: backup_dir, backup_s3 or data_dir.
 	Setting    string `protobuf:"bytes,1,opt,name=setting,proto3" json:"setting,omitempty"`
 	IntervalMs int64  `protobuf:"varint,2,opt,name=interval_ms,json=intervalMs,proto3" json:"interval_ms,omitempty"`
 	// The age of the newest backup; absent if there is none.
@@ -1740,7 +1749,7 @@ const file_hoist_v1_cluster_proto_rawDesc = "" +
 	"\x04kind\x18\x03 \x01(\tR\x04kind\x12\x12\n" +
 	"\x04name\x18\x04 \x01(\tR\x04name\x12\x1d\n" +
 	"\n" +
-	"expires_ms\x18\x05 \x01(\x03R\texpiresMs\"\xca\x03\n" +
+	"expires_ms\x18\x05 \x01(\x03R\texpiresMs\"\xef\x03\n" +
 	"\vServerSetup\x12 \n" +
 	"\vdevelopment\x18\x01 \x01(\bR\vdevelopment\x124\n" +
 	"\abackups\x18\x02 \x03(\v2\x1a.hoist.v1.ScheduledBackupsR\abackups\x12!\n" +
@@ -1748,7 +1757,8 @@ const file_hoist_v1_cluster_proto_rawDesc = "" +
 	"\rmemory_budget\x18\n" +
 	" \x01(\x03R\fmemoryBudget\x12\"\n" +
 	"\rdrain_time_ms\x18\x04 \x01(\x03R\vdrainTimeMs\x120\n" +
-	"\x14archive_retention_ms\x18\x05 \x01(\x03R\x12archiveRetentionMs\x12\x1a\n" +
+	"\x14archive_retention_ms\x18\x05 \x01(\x03R\x12archiveRetentionMs\x12#\n" +
+	"\rarchive_bytes\x18\f \x01(\x03R\farchiveBytes\x12\x1a\n" +
 	"\bwebhooks\x18\x06 \x03(\tR\bwebhooks\x12&\n" +
 	"\x0fsign_in_warning\x18\a \x01(\tR\rsignInWarning\x12!\n" +
 	"\freload_error\x18\b \x01(\tR\vreloadError\x121\n" +

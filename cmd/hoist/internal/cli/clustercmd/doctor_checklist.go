@@ -37,6 +37,9 @@ func (statuses serverStatuses) namesWhere(matches func(*hoistv1.ServerSetup) boo
 	return strings.Join(names, ", ")
 }
 
+// largeArchives is the size from which the doctor advises a retention. Until then, keeping the whole audit log is the safer default.
+const largeArchives = 1 << 30
+
 // checkSetup reports the settings that production needs. servers must be in production.
 func (d *diagnosis) checkSetup(servers serverStatuses) {
 	if len(servers) == 0 {
@@ -65,9 +68,11 @@ func (d *diagnosis) checkSetup(servers serverStatuses) {
 	)
 	warn("behind a load balancer, set drain_time to twice the time that it needs to notice a failed health check",
 		"drain_time is 0 on %s: a restart fails the requests that a load balancer still sends",
-		func(s *hoistv1.ServerSetup) bool { return s.GetDrainTimeMs() == 0 })
-	warn("set archive_retention, such as 400d", "no archive_retention on %s: the audit log grows without limit",
-		func(s *hoistv1.ServerSetup) bool { return s.GetArchiveRetentionMs() == 0 })
+		func(s *hoistv1.ServerSetup) bool { return s.GetDrainTimeMs() == 0 && len(servers) > 1 })
+	warn("set archive_retention, such as 400d", "no archive_retention on %s: the archives exceed 1 GiB, and grow without limit",
+		func(s *hoistv1.ServerSetup) bool {
+			return s.GetArchiveRetentionMs() == 0 && s.GetArchiveBytes() > largeArchives
+		})
 	warn("give all servers the same webhooks_file", "the webhooks_file of %s lacks receivers that other servers have",
 		func(s *hoistv1.ServerSetup) bool { return len(s.GetWebhooks()) < len(webhooks) })
 	d.showMemoryBudgets(servers)

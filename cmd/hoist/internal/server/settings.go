@@ -177,12 +177,12 @@ func serverOptions() []option {
 				"is irreversible at once",
 		},
 		{"drain_time", "0s", drainTimeHelp},
-		{"backup_dir", "", "directory for scheduled backups (default: no backups)"},
+		{"backup_dir", "", "directory for scheduled backups (default without backup_s3: the folder backups in data_dir)"},
 		{
 			"backup_s3", "",
 			"S3 bucket and prefix for scheduled backups: https://HOST/BUCKET/FOLDER; credentials come from the AWS credential chain",
 		},
-		{"backup_every", "24h", "interval between scheduled backups"},
+		{"backup_every", "24h", "interval between scheduled backups; 0s turns off those in data_dir"},
 		{"backup_keep", 7, "number of this server's backups to keep; older ones are deleted after a new one is verified"},
 		{
 			"export_dir", "",

@@ -58,10 +58,12 @@ export function tryMetric(
   { args, enable, asRequest }: { args?: Record<string, string>; enable: boolean; asRequest?: boolean },
 ) {
   const step = Math.max(1, Math.floor(Number(policyOf(environment)?.maxStep || 100)));
-  const raises = Array.from({ length: Math.ceil(100 / step) }, (_, i) => ({ setWeight: Math.min(100, (i + 1) * step) }));
+  const maxRaises = 99; // a plan has at most 200 steps
+  const weights = Array.from({ length: Math.min(maxRaises, Math.ceil(100 / step)) }, (_, i) => Math.min(100, (i + 1) * step));
   const plan = planFor(
     {
-      steps: [{ hold: "1h" }, ...raises, { hold: "1h" }], // the plan may supersede a paused rollout, so it begins without a raise
+      // The plan may supersede a paused rollout, so it begins without a raise.
+      steps: [{ hold: "1h" }, ...weights.flatMap((setWeight) => [{ setWeight }, { hold: "1h" }])],
       analysis: { args, background: { startingStep: 1, metrics: [metric] } },
     },
     target,

@@ -18,7 +18,9 @@ const dev = { environment: "dev" };
 let hoist, approver;
 
 before(async () => {
-  hoist = await startDevServer({ flags: ["rolled", "compared", "paused", "blocked"].map((key) => ({ ...boolean, key })) });
+  hoist = await startDevServer({
+    flags: ["rolled", "compared", "paused", "blocked"].map((key) => ({ ...boolean, key, enabled: key !== "blocked" })),
+  });
   await hoist.call("ExperimentService/PutMetric", {
     ...dev,
     metric: { key: "orders", kind: "rate", event: "order", good: "up", window: "1h" },
@@ -147,7 +149,7 @@ test("review: a scheduled change request shows why it can no longer be applied",
   const { changeId: id } = (
     await hoist.call("FlagService/Put", {
       ...dev,
-      flag: { ...boolean, key: "blocked", default: { variant: "on" } },
+      flag: { ...boolean, key: "blocked", enabled: false, default: { variant: "on" } },
       write: { changeTitle: "Launch", namedPaths: ["enabled"] },
     })
   ).receipt;
@@ -156,8 +158,13 @@ test("review: a scheduled change request shows why it can no longer be applied",
   const page = await open(t, "flag=blocked");
   await page.getByRole("switch", { name: "Targeting" }).click();
   await button(page, "Save").click();
-  await page.getByText("Your change has 1 warning").click();
-  await page.getByRole("status").getByRole("listitem").waitFor();
+  await page.getByText(/Your change has \d warning/).click();
+  await page
+    .getByRole("status")
+    .getByRole("listitem")
+    .getByText(/Launch/)
+    .first()
+    .waitFor();
   assert.equal(await page.locator(".toast:not(.harm)").innerText(), "Saved: blocked\nHide");
   await navigateTo(page, "at=reviews");
   await waitForPolls(page);

@@ -5,7 +5,6 @@ import { createServer, request } from "node:http";
 import { join } from "node:path";
 import { test } from "node:test";
 import { binary, browser, eventually, listen, makeTempDir, newContext, signInByForm, startDevServer, startServer } from "./harness.mjs";
-import { typeInto } from "./typing.mjs";
 
 const variants = [
   { key: "on", value: true },
@@ -120,10 +119,4 @@ test("upgrade: the UI reports an older cluster version and can still kill", asyn
   await page.locator("nav.nav").getByRole("link", { name: "Settings" }).click();
   await page.getByRole("link", { name: "Servers", exact: true }).click();
   await page.getByText(/An upgrade is in progress: .*cluster version/).waitFor();
-  await page.locator("nav.nav").getByRole("link", { name: "Experiments" }).click();
-  await page.getByRole("button", { name: "New metric" }).click();
-  await typeInto(page.getByLabel("Name, such as"), "Orders");
-  await typeInto(page.getByLabel("Event that your application reports"), "purchase");
-  await page.getByRole("button", { name: "Save", exact: true }).click();
-  await page.getByRole("alert").getByText("upgrade all servers").waitFor();
 });

@@ -175,21 +175,32 @@ test("draft: a date schedules it, and the unkill dialog says which planned chang
   await hoist.call("FlagService/Kill", { environment: "dev", key: "trial" });
   await button(page, "Unkill").click();
   const planned = page.getByRole("dialog").getByRole("list", { name: "Planned changes" }).getByRole("listitem");
-  await planned.getByText("Will not run: held").nth(1).waitFor();
+  await planned.getByText("Held", { exact: true }).nth(1).waitFor();
   const [request, scheduled] = await planned.allInnerTexts();
-  assert.match(request, /^5 January 2040, 09:00 CET\s+Will not run: held\s+Release trial to initech/);
-  assert.match(scheduled, /^1 February 2040, 09:00 CET\s+Will not run: held\s+The default serves on/);
+  assert.match(request, /^5 January 2040, 09:00 CET\s+Held\s+Release trial to initech/);
+  assert.match(scheduled, /^1 February 2040, 09:00 CET\s+Held\s+The default serves on/);
   await assertAccessible(page);
   await button(page.getByRole("dialog"), "Unkill").click();
-  await page.getByRole("region", { name: "Timeline" }).getByText("Will not run: held").nth(1).waitFor();
+  await page.getByRole("region", { name: "Timeline" }).getByText("Held", { exact: true }).nth(1).waitFor();
 
   await page.goto(`${hoist.url}/ui/?env=dev`);
-  await page.getByRole("row", { name: /trial.*5 January 2040.*Will not run/ }).waitFor();
+  await page.getByRole("row", { name: /trial.*5 January 2040.*Held, because/ }).waitFor();
   await page.goto(`${hoist.url}/ui/?env=dev&at=reviews`);
   await page.getByRole("table", { name: "Waiting for you" }).getByText("Schedule of trial").waitFor();
+
+  await page.goto(`${hoist.url}/ui/?env=dev&flag=trial`);
+  assert.equal(await variantAt(hoist, "trial", "initech", "2040-01-05T08:00:00Z"), "off");
+  await page
+    .getByRole("listitem")
+    .filter({ hasText: "Release trial to initech" })
+    .getByRole("button", { name: /^Resume/ })
+    .click();
+  await button(page, "Resume the change").click();
+  await page.getByText(/Scheduled.*: Release trial to initech/).waitFor();
+  assert.equal(await variantAt(hoist, "trial", "initech", "2040-01-05T08:00:00Z"), "on");
 });
 
-test("kill: names the launch that still applies, and the unkill after it is loud, also in its review", async (t) => {
+test("kill: names the launch that it holds, and the unkill after it is loud, also in its review", async (t) => {
   const production = { environment: "production" };
   const propose = async (definition, write) =>
     (await hoist.call("FlagService/Put", { ...production, flag: definition, write: { changeTitle: "Launch", ...write } })).receipt.changeId;
@@ -206,7 +217,7 @@ test("kill: names the launch that still applies, and the unkill after it is loud
   const dialog = page.getByRole("dialog");
   await button(page, "Kill").click();
   await dialog.getByRole("list", { name: "Planned changes" }).getByText("Launch").waitFor();
-  await dialog.getByText("An edit still applies, and users get its result after the unkill.").waitFor();
+  await dialog.getByText("The kill holds each of these plans that would give the feature to more users").waitFor();
   await button(dialog, "Kill now").click();
   await button(page, "Unkill").click();
   await button(dialog, "Propose").waitFor();
@@ -223,7 +234,7 @@ test("kill: names the launch that still applies, and the unkill after it is loud
   await assertAccessible(page);
 });
 
-test("unkill: a dated rollout that only the kill blocks will run, and a conflicting request will not", async (t) => {
+test("unkill: a dated rollout and a conflicting request stay held", async (t) => {
   const dated = flag("dated", { enabled: true, default: { variant: "off" } });
   const later = (changeTitle, day) => ({ changeTitle, startAt: `2040-01-0${day}T08:00:00Z` });
   const plan = { name: "dated", flag: "dated", target: { variant: "on" }, steps: [{ setWeight: 5 }, { hold: "1h" }], analysis: "none" };
@@ -236,11 +247,10 @@ test("unkill: a dated rollout that only the kill blocks will run, and a conflict
   await button(page, "Kill").click();
   assert.doesNotMatch(await planned("Dated rollout").innerText(), /Will run/);
   await button(page, "Kill now").click();
-  await page.getByText(/Cannot be applied: Dated rollout/).waitFor();
-  await page.getByRole("region", { name: "Timeline" }).getByText("5 January 2040, 09:00 CET, if the kill has ended").waitFor();
+  await page.getByText(/Held: Dated rollout/).waitFor();
   await button(page, "Unkill").click();
-  assert.match(await planned("Dated rollout").innerText(), /Will run/);
-  assert.match(await planned("Conflicting").innerText(), /Will not run/);
+  await planned("Dated rollout").getByText("Held", { exact: true }).waitFor();
+  assert.match(await planned("Conflicting").innerText(), /Held/);
 });
 
 test("production: a missing flag offers its promotion, and only a copy made there opens a request by default", async (t) => {

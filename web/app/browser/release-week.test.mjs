@@ -187,7 +187,7 @@ test("segment: an end date is set, removed, and scheduled together with its key"
   assert.match((await hoist.call("ChangeService/Get", { id: changes[0].id })).change.items[0].lines.join(), /hooli.*2040-03-15/);
 });
 
-test("promotions: Select all leaves out what would undo an edit in the target", async (t) => {
+test("promotions: Select all leaves out what only the target has changed", async (t) => {
   for (const key of ["banner", "hotfix", "tax"]) {
     await hoist.call("FlagService/Put", { ...dev, flag: flagOf(key, "on") });
     await hoist.call("FlagService/Put", { ...staging, flag: flagOf(key, "on") });
@@ -200,10 +200,10 @@ test("promotions: Select all leaves out what would undo an edit in the target", 
   const page = await open(t, "env=staging&at=pipeline");
   await page.getByLabel("Select all").check();
   const selected = await Promise.all(["banner", "hotfix", "tax"].map((key) => page.getByLabel(`Promote ${key}`).isChecked()));
-  assert.deepEqual(selected, [true, false, false]);
+  assert.deepEqual(selected, [true, false, true]);
   const held = page.getByRole("group", { name: "Newer in staging" });
   await held.getByText(/^Unless forced, flag hotfix .* staging/).waitFor();
-  await held.getByText("Changed last in dev by admin").waitFor();
+  await page.locator(".candidates > li", { hasText: "tax" }).getByText("Changed last in dev by admin").waitFor();
   await page.locator(".candidates > li", { hasText: "banner" }).locator(".effect").waitFor();
   assert.equal(await page.getByRole("group", { name: "Only segments differ" }).getByLabel("Promote pilot").isChecked(), false);
   await assertAccessible(page, "promotions");
@@ -211,8 +211,8 @@ test("promotions: Select all leaves out what would undo an edit in the target", 
   await page.goto(`${hoist.url}/ui/?env=dev`);
   await page.getByLabel("Select all").check();
   await button(page, "Promote").click();
-  await page.getByRole("heading", { name: "Promote 3 of 6 flags" }).waitFor();
-  await held.getByLabel("Promote tax").check();
+  await page.getByRole("heading", { name: "Promote 4 of 6 flags" }).waitFor();
+  await held.getByLabel("Promote hotfix").check();
   await page.getByLabel("Force an equal copy").check();
   await page.locator(".dialog .effect", { hasText: "tax" }).waitFor();
   await assertAccessible(page, "list-promote");
@@ -223,7 +223,7 @@ test("promotions: Select all leaves out what would undo an edit in the target", 
     await hoist.call("PromotionService/Move", { id, move });
   }
   const isEnabled = async (key) => Boolean((await hoist.call("FlagService/Get", { ...staging, key })).state.flag.enabled);
-  assert.deepEqual(await Promise.all(["banner", "hotfix", "tax"].map(isEnabled)), [false, false, true]);
+  assert.deepEqual(await Promise.all(["banner", "hotfix", "tax"].map(isEnabled)), [false, true, true]);
 });
 
 test("guard: the chart keeps a failure that has left the newest measurements", async (t) => {

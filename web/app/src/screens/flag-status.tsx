@@ -180,7 +180,7 @@ export function PendingChanges({ env, flag, besideTimeline }: { env: string; fla
             <li key={c.id}>
               <Icon name="review" />
               <span>
-                <b>{c.blockers?.length ? "Cannot be applied" : (statuses[c.status ?? ""] ?? "Waiting for approval")}:</b>{" "}
+                <b>{c.hold ? "Held" : c.blockers?.length ? "Cannot be applied" : (statuses[c.status ?? ""] ?? "Waiting for approval")}:</b>{" "}
                 <a href={screen({ review: c.id })}>{c.environment === env ? c.title : `${c.title} to ${c.environment}`}</a>, by{" "}
                 {actorName(c.author)}
                 {c.scheduledAt && (

@@ -37,6 +37,10 @@ func TestTestClient_LoadsFlagFilesAndSetsValuesOverThem(t *testing.T) {
 			{"limit", "number", "set", 0.5},
 			{"unlisted", "boolean", "set", true},
 		} {
+			if test.flag == "unlisted" && s.sdk.name == "go" { // it adds a flag to a file only with Define
+				require.Contains(s, set(test.flag, test.value), "not found in the loaded file")
+				continue
+			}
 			require.Empty(s, set(test.flag, test.value))
 			result := c.evaluate(test.flag, test.kind, nil)
 			require.Equal(s, []any{test.value, test.variant}, []any{result.Value, result.Variant}, test.flag)

@@ -1,1 +1,1 @@
-import"./chunk-6XEQQVT4.js";
+import"./chunk-B5PMMS4K.js";

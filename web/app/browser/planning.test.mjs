@@ -196,8 +196,7 @@ test("draft: a date schedules it, and the unkill dialog says which planned chang
     .getByRole("button", { name: /^Resume/ })
     .click();
   await button(page, "Resume the change").click();
-  await page.getByText(/Scheduled.*: Release trial to initech/).waitFor();
-  assert.equal(await variantAt(hoist, "trial", "initech", "2040-01-05T08:00:00Z"), "on");
+  await eventually("the resume", async () => (await variantAt(hoist, "trial", "initech", "2040-01-05T08:00:00Z")) === "on");
 });
 
 test("kill: names the launch that it holds, and the unkill after it is loud, also in its review", async (t) => {

@@ -1,1 +1,0 @@
-import{b as o,c as r}from"./chunk-SEFSIWEU.js";import"./chunk-KZMNJRFQ.js";import"./chunk-VQMLF2S6.js";import"./chunk-HAKMGC5I.js";import"./chunk-CZEHTA2A.js";import"./chunk-SOGQNF5B.js";import"./chunk-JVYO2PLH.js";import"./chunk-UQVJ3SMB.js";import"./chunk-OF4OKUYV.js";import"./chunk-6XEQQVT4.js";export{r as Experiment,o as State};

@@ -1,0 +1,1 @@
+import{Ib as o}from"./chunk-YFGLEWJX.js";import"./chunk-B5PMMS4K.js";export{o as Flag};

@@ -1,1 +1,0 @@
-import{a as o,b as r}from"./chunk-U3X5SIVT.js";import"./chunk-BDJ2XP7K.js";import"./chunk-SOGQNF5B.js";import"./chunk-MDKF67SN.js";import"./chunk-ZDK5LRD6.js";import"./chunk-JVYO2PLH.js";import"./chunk-UQVJ3SMB.js";import"./chunk-OF4OKUYV.js";import"./chunk-6XEQQVT4.js";export{r as ReviewActions,o as confirmCancel};

@@ -1,1 +1,0 @@
-import{a as o,b as r,c as m}from"./chunk-MDKF67SN.js";import"./chunk-ZDK5LRD6.js";import"./chunk-JVYO2PLH.js";import"./chunk-UQVJ3SMB.js";import"./chunk-OF4OKUYV.js";import"./chunk-6XEQQVT4.js";export{o as editActions,r as editAlternative,m as unblockActions};

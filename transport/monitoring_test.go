@@ -16,13 +16,13 @@ import (
 )
 
 // getWithToken returns the body of a response. An empty token sends none.
-func (n *memoryNetwork) getWithToken(t *testing.T, url, token string) string {
+func (m *memoryNetwork) getWithToken(t *testing.T, url, token string) string {
 	request, err := http.NewRequestWithContext(t.Context(), http.MethodGet, url, nil)
 	require.NoError(t, err)
 	if token != "" {
 		request.Header.Set("Authorization", "Bearer "+token)
 	}
-	response, err := n.httpClient.Do(request)
+	response, err := m.httpClient.Do(request)
 	require.NoError(t, err)
 	body, err := io.ReadAll(response.Body)
 	require.NoError(t, err)

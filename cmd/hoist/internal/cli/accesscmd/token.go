@@ -86,7 +86,12 @@ A lost token stays valid until you revoke it with hoist token revoke ID.`,
 		Example: "  export HOIST_TOKEN=$(hoist token recover --owner ann)",
 		Args:    command.Takes(),
 		RunE: a.Connected(func(ctx context.Context, n *remote.Node, _ []string) error {
-			created, err := command.Bootstrap(ctx, a, n, &hoistv1.BootstrapTokenRequest{Owner: owner, Seed: command.NewSeed(), Recover: true})
+			created, err := command.Bootstrap(
+				ctx,
+				a,
+				n,
+				&hoistv1.BootstrapTokenRequest{Owner: owner, Seed: command.NewSeed(), Recover: true},
+			)
 			if err != nil {
 				return err
 			}

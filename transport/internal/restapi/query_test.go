@@ -14,8 +14,8 @@ import (
 // Tries the common spellings of true and false on every kind of write.
 func TestREST_DryRunNeverWrites(t *testing.T) {
 	n := apitest.NewNode(t)
-	n.PutFlagJSON(t, apitest.PayFlagJSON)
 	web, _ := apitest.StartServer(t, n)
+	n.PutFlagJSON(t, apitest.PayFlagJSON) // the usage of a flag that is older than its server is unknown, which blocks its deletion
 	flag := web.URL + "/api/v1/config/feature-flags/pay"
 	statusByValue := map[string]int{
 		"true": 200, "True": 200, "TRUE": 200, "1": 200, "yes": 200, "on": 200, "": 400, "maybe": 400, "true&dryRun=false": 400,

@@ -103,7 +103,7 @@ func TestOperator_WithRealAPIServer_Long(t *testing.T) {
 
 		require.NotContains(t, hoisttest.Run(t, "flag", "disable", "new-checkout").Stderr, "FlagSet")
 		k.Kubectl(t, "", "patch", "flagset", "checkout", "--type=json", "-p", `[{"op":"add","path":"/spec/flags/0/name","value":"New"}]`)
-		require.Contains(t, k.waitForReason(t, "checkout", "Applied"), "this is kept")
+		require.Contains(t, k.waitForReason(t, "checkout", "Applied"), "is kept") // in the message of the write, or of a later comparison
 		require.Contains(t, hoisttest.MustRun(t, "eval", "new-checkout", "-c", "targetingKey=user-7"), "false")
 		k.Kubectl(t, "", "patch", "flagset", "checkout", "--type=merge", "-p", `{"spec":{"keepDrift":false}}`)
 		k.waitForReason(t, "checkout", "Applied")

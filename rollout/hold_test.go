@@ -132,7 +132,7 @@ func (tr transcript) run(script string) {
 		words := strings.Fields(statement)
 		n := make([]int, len(words)-1)
 		for i, word := range words[1:] {
-			n[i], _ = strconv.Atoi(word) // the argument of "events" is no number
+			n[i], _ = strconv.Atoi(word) // the argument of "events" is not a number
 		}
 		switch words[0] {
 		case "rollout":
@@ -292,7 +292,7 @@ func TestHold_NoPlanRaisesAfterAStop(t *testing.T) {
 			s.run(fmt.Sprint("wait ", stopAt))
 			left := s.usersWithFeature()
 			if stop == "set 5" && (first == "rollout" || len(left) < 100) {
-				return // it is rejected, or is no cut
+				return // it is rejected, or does not reduce the percentage
 			}
 			s.failLeaderAtEntry(s.controllerEntries+failsAt, failsAt%2 == 0)
 			if s.run(stop); stop == "set 5" {

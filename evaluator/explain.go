@@ -40,6 +40,8 @@ type ClauseStep struct {
 	State     string `json:"state"`           // match, no-match, missing or unusable
 	Result    bool   `json:"result"`          // after negate and ifMissing
 
+	Membership string `json:"membership,omitempty"` // for the operator segment: the list or the rules that decided
+
 	Dialect string        `json:"dialect,omitempty"` // non-default options of the clause, such as "as number, ifMissing"
 	Clauses *[]ClauseStep `json:"clauses,omitempty"` // nested clauses of any and all; a pointer keeps the struct comparable
 }
@@ -109,6 +111,9 @@ func (e *Explanation) annotate(record []byte, q *evaluation) {
 // describe fills in the fields that come from the clause's definition, and the steps of nested clauses.
 func (s *ClauseStep) describe(from *Clause, q *evaluation) {
 	s.Negate, s.Asked, s.Dialect = from.Negate, formatValues(from.Values), from.dialect()
+	if from.Operator == OpSegment {
+		s.Membership = q.describeMembership(from.Values)
+	}
 	if from.Operator != OpAny && from.Operator != OpAll {
 		return
 	}

@@ -156,3 +156,30 @@ func TestExplain_NamesSimilarKeyOfSegment(t *testing.T) {
 	require.NotContains(t, why("email", "p1@example.org"), "in segment staff,")
 	require.NotContains(t, why("email", "p2@example.org"), "in segment staff,")
 }
+
+func TestExplain_NamesWhatDecidedAMembership(t *testing.T) {
+	f, err := evaluator.DecodeFlag([]byte(`{"key":"f","type":"boolean","enabled":true,"default":{"variant":"off"},
+		"variants":[{"key":"on","value":true},{"key":"off","value":false}],
+		"rules":[{"id":"r","if":[{"operator":"segment","values":["staff"]}],"then":{"variant":"on"}}]}`))
+	require.NoError(t, err)
+	compiled, err := evaluator.Compile(f)
+	require.NoError(t, err)
+	definition, err := evaluator.DecodeSegment([]byte(`{"key":"staff","by":"email","include":["a@x.example"],"exclude":["b@y.example"],
+		"rules":[{"if":[{"attribute":"email","operator":"ends-with","values":["@y.example"]}]}]}`))
+	require.NoError(t, err)
+	segment, err := evaluator.CompileSegment(definition)
+	require.NoError(t, err)
+	snapshot := evaluator.EmptySnapshot("").With(evaluator.Changes{
+		Revision: 1, Flags: []*evaluator.Compiled{compiled}, Segments: []*evaluator.CompiledSegment{segment},
+	})
+	for email, want := range map[string]string{
+		"a@x.example": `email "a@x.example" is included in segment staff`,
+		"b@y.example": `email "b@y.example" is excluded from segment staff`,
+		"c@y.example": `a rule of segment staff matches`,
+		"d@z.example": `email "d@z.example" is not listed in segment staff, and none of its rules matches`,
+	} {
+		user := evaluator.NewContext("k", evaluator.Attribute{Name: "email", Value: evaluator.String(email)})
+		require.Equal(t, want, snapshot.Explain("f", user).Steps[0].Clauses[0].Membership)
+	}
+	require.Contains(t, snapshot.Explain("f", evaluator.NewContext("k")).Steps[0].Clauses[0].Membership, "segment staff compares email")
+}

@@ -31,7 +31,7 @@ func encodeClauseSteps(steps []evaluator.ClauseStep) (out []*hoistv1.ExplainClau
 	for _, c := range steps {
 		m := &hoistv1.ExplainClause{
 			Index: int32(c.Index), Attribute: c.Attribute, Operator: c.Operator, Negate: c.Negate, Asked: c.Asked,
-			Seen: c.Seen, State: c.State, Result: c.Result, Dialect: c.Dialect,
+			Seen: c.Seen, State: c.State, Result: c.Result, Dialect: c.Dialect, Membership: c.Membership,
 		}
 		if c.Clauses != nil {
 			m.Clauses = encodeClauseSteps(*c.Clauses)

@@ -689,7 +689,10 @@ type ExplainClause struct {
 	// The clause's non-default options, such as "as number, ifMissing".
 	Dialect string `protobuf:"bytes,9,opt,name=dialect,proto3" json:"dialect,omitempty"`
 	// The nested clauses of the operators any and all.
-	Clauses       []*ExplainClause `protobuf:"bytes,10,rep,name=clauses,proto3" json:"clauses,omitempty"`
+	Clauses []*ExplainClause `protobuf:"bytes,10,rep,name=clauses,proto3" json:"clauses,omitempty"`
+	// For the operator segment, a sentence that names the list or the rules that decided, and the
+	// attribute that the lists hold.
+	Membership    string `protobuf:"bytes,11,opt,name=membership,proto3" json:"membership,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -792,6 +795,13 @@ func (x *ExplainClause) GetClauses() []*ExplainClause {
 		return x.Clauses
 	}
 	return nil
+}
+
+func (x *ExplainClause) GetMembership() string {
+	if x != nil {
+		return x.Membership
+	}
+	return ""
 }
 
 // ExplainBucket describes how a split bucketed the context.
@@ -1629,7 +1639,7 @@ const file_hoist_v1_evaluation_proto_rawDesc = "" +
 	"\aoutcome\x18\x03 \x01(\tR\aoutcome\x12\x10\n" +
 	"\x03why\x18\x04 \x01(\tR\x03why\x121\n" +
 	"\aclauses\x18\x05 \x03(\v2\x17.hoist.v1.ExplainClauseR\aclauses\x12/\n" +
-	"\x06bucket\x18\x06 \x01(\v2\x17.hoist.v1.ExplainBucketR\x06bucket\"\x9c\x02\n" +
+	"\x06bucket\x18\x06 \x01(\v2\x17.hoist.v1.ExplainBucketR\x06bucket\"\xbc\x02\n" +
 	"\rExplainClause\x12\x14\n" +
 	"\x05index\x18\x01 \x01(\x05R\x05index\x12\x1c\n" +
 	"\tattribute\x18\x02 \x01(\tR\tattribute\x12\x1a\n" +
@@ -1641,7 +1651,10 @@ const file_hoist_v1_evaluation_proto_rawDesc = "" +
 	"\x05asked\x18\b \x01(\tR\x05asked\x12\x18\n" +
 	"\adialect\x18\t \x01(\tR\adialect\x121\n" +
 	"\aclauses\x18\n" +
-	" \x03(\v2\x17.hoist.v1.ExplainClauseR\aclauses\"\xc5\x01\n" +
+	" \x03(\v2\x17.hoist.v1.ExplainClauseR\aclauses\x12\x1e\n" +
+	"\n" +
+	"membership\x18\v \x01(\tR\n" +
+	"membership\"\xc5\x01\n" +
 	"\rExplainBucket\x12\x0e\n" +
 	"\x02by\x18\x01 \x01(\tR\x02by\x12\x10\n" +
 	"\x03key\x18\x02 \x01(\tR\x03key\x12\x12\n" +

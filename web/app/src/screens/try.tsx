@@ -198,7 +198,7 @@ const expectedTypes: [operators: RegExp, type: string][] = [
 function describeMismatch(c: ExplainClauseJson): string {
   switch (c.operator) {
     case "segment":
-      return `${evaluatedKey.value} is ${c.negate ? "" : "not "}in ${c.asked?.replace(/[["\]]/g, "")}`;
+      return c.membership || "its segment does not exist";
     case "any":
     case "all":
       return (c.clauses ?? [])

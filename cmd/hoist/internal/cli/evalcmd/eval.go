@@ -342,6 +342,8 @@ func clauseFields(c *hoistv1.ExplainClause) string {
 // actualValueText formats the value that a clause compared. A segment clause has no attribute, so the result is empty.
 func actualValueText(c *hoistv1.ExplainClause) string {
 	switch {
+	case c.GetMembership() != "":
+		return " (" + c.GetMembership() + ")"
 	case c.GetSeen() != "":
 		return " (saw " + c.GetSeen() + ")"
 	case c.GetAttribute() != "":

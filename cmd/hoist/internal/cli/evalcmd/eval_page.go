@@ -103,6 +103,8 @@ func clauseFinding(c *hoistv1.ExplainClause, withSymbol bool) output.Cell {
 		text, symbol = "yes", output.Passed
 	}
 	switch isFlag := c.GetOperator() == evaluator.OpPrerequisite; {
+	case c.GetMembership() != "":
+		text = c.GetMembership()
 	case isFlag:
 		text = "it serves " + cmp.Or(c.GetSeen(), "no variant")
 	case c.GetSeen() != "" && (c.GetState() == "unusable" || c.GetState() == "missing"):

@@ -242,13 +242,13 @@ testInEachMode(
     await button(page, "Edit the variant v2").click();
     await typeInto(field(page, "Key"), "patient");
     await pasteInto(field(page, "Value"), '{"retries": 9}');
-    await assertFieldRejected("Value", "at /retries: must be at most 5, got 9");
+    await assertFieldRejected("Value", /^retries: must be at most 5, got 9/);
     await assertAccessible(page);
     await pasteInto(field(page, "Value"), '{"retries": 5}');
     await confirmDialog(page, "Done");
     await button(page, "Edit the schema").click();
     await pasteInto(field(page, "JSON Schema"), '{"properties": {"retries": {"maximum": 4}}}');
-    await assertFieldRejected("JSON Schema", 'variant "patient" at /retries');
+    await assertFieldRejected("JSON Schema", /^Variant patient does not match: retries: must be at most 4/);
     await pasteInto(field(page, "JSON Schema"), '{"required": ["retries"]}');
     await confirmDialog(page, "Done");
     await button(page, "Remove the variant v3").click();

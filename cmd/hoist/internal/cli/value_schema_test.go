@@ -92,3 +92,15 @@ func TestApply_CloudBeesKeepsSchemasAndOwners(t *testing.T) {
 	mustRun(t, "apply", "-f", native("yellow", "", ""))
 	require.NotContains(t, mustRun(t, "export"), "owner: web", "hoist's own format can remove both")
 }
+
+func TestFlagSet_NamesTheFieldThatBreaksTheSchema(t *testing.T) {
+	t.Parallel()
+	startDevServer(t)
+	schema := `{"type":"object","properties":{"maxItems":{"type":"integer"},"tax":{"properties":{"rate":{"type":"number"}}}}}`
+	mustRun(t, "flag", "create", "cart", "--kind", "config", "--type", "object", "--value", `{"maxItems":25}`, "--schema", schema)
+	for _, want := range []string{"--value: maxItems: got string, want integer", "--value: tax/rate: got boolean, want number"} {
+		mustFail(t, failure.ExitFailed, want, "flag", "set", "cart", "--value", `{"maxItems":"ten","tax":{"rate":true}}`)
+	}
+	mustFail(t, failure.ExitFailed, "maxItems: got number, want string",
+		"flag", "set", "cart", "--schema", `{"type":"object","properties":{"maxItems":{"type":"string"}}}`)
+}

@@ -1,6 +1,7 @@
 package program
 
 import (
+	"regexp"
 	"strings"
 
 	"github.com/spf13/cobra"
@@ -26,7 +27,7 @@ func withOptionNames(c *cobra.Command, message string, info *hoistv1.ErrorInfo) 
 		name := strings.ReplaceAll(strings.TrimPrefix(field, "/"), "/", " ")
 		switch option := optionOfField(c, p.GetField()); {
 		case option != nil && (option.Changed || !readsFile):
-			name = "--" + option.Name + ": "
+			name = "--" + option.Name + ": " + locationInJSON(p)
 		case readsFile:
 			continue
 		case p.GetField() == "/flag" || p.GetField() == "/key" || p.GetField() == "/id": // the command's argument
@@ -36,6 +37,18 @@ func withOptionNames(c *cobra.Command, message string, info *hoistv1.ErrorInfo) 
 		message = strings.Replace(message, field+text, name+text, 1)
 	}
 	return message
+}
+
+// insideJSON matches the end of a pointer that leads into a JSON value or a schema.
+var insideJSON = regexp.MustCompile(`/(?:value|targetValue|schema)(/.+)$`)
+
+// locationInJSON returns the prefix that names the field of a problem within a JSON value, or "" if the message needs none.
+func locationInJSON(p *hoistv1.Problem) string {
+	match := insideJSON.FindStringSubmatch(p.GetField())
+	if match == nil || strings.Contains(p.GetMessage(), match[1]+": ") {
+		return ""
+	}
+	return output.Problem(match[1][1:], "")
 }
 
 // optionOfField returns the option for a JSON pointer, or nil. It prefers an option that was given, and then the outermost field.

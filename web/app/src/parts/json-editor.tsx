@@ -14,6 +14,8 @@ export interface JsonEditorProps {
   value: string;
   change: (text: string) => void;
   problems: JsonProblem[];
+  /** Scrolls to the first problem, as after a rejected save. While the user types, the editor stays where it is. */
+  reveal?: boolean;
   focus?: boolean;
 }
 
@@ -53,7 +55,7 @@ function annotate(view: EditorView, label: string, problems: JsonProblem[]): voi
   });
 }
 
-export function JsonEditor({ label, value, change, problems, focus }: JsonEditorProps) {
+export function JsonEditor({ label, value, change, problems, reveal, focus }: JsonEditorProps) {
   const host = useRef<HTMLDivElement>(null);
   const view = useRef<EditorView | undefined>(undefined);
   const onChange = useRef(change);
@@ -81,5 +83,11 @@ export function JsonEditor({ label, value, change, problems, focus }: JsonEditor
     }
   }, [value]);
   useLayoutEffect(() => view.current && annotate(view.current, label, problems), [label, JSON.stringify(problems)]);
+  useLayoutEffect(() => {
+    if (reveal && problems.length > 0) {
+      const first = Math.min(...problems.map((p) => locateProblem(value, p).from));
+      view.current?.dispatch({ effects: EditorView.scrollIntoView(first, { y: "center" }) });
+    }
+  }, [reveal, problems.length > 0]);
   return <div class={problems.length > 0 ? "json-editor invalid" : "json-editor"} ref={host} />;
 }

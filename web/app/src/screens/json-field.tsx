@@ -48,7 +48,7 @@ export function JsonField({ label, value, change, validate, error, hint, focus, 
           </button>
         </div>
       )}
-      <JsonEditor label={label} value={value} change={change} problems={problems} focus={focus} />
+      <JsonEditor label={label} value={value} change={change} problems={problems} reveal={Boolean(error)} focus={focus} />
       <p class="hide" aria-live="polite">
         {!error && problems.map((p: JsonProblem) => `${p.pointer ?? ""} ${p.message}`).join(". ")}
       </p>

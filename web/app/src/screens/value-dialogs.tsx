@@ -33,6 +33,19 @@ const problemsInValue = (problems: ProblemJson[], field: string): JsonProblem[] 
     return { pointer, message: location < 0 ? message : message.slice(location + pointer.length + 2) };
   });
 
+/** withField prefixes the message of a problem with the field that it is about. */
+const withField = ({ pointer, message }: JsonProblem): string => (pointer ? `${pointer.slice(1)}: ${message}` : message);
+
+/** describeSchemaProblem describes a problem of a schema, or of a value that the schema rejects. */
+function describeSchemaProblem(flag: FlagJson, p: ProblemJson): string {
+  const [field, index] = /^(?:\/variants\/(\d+))?\/value/.exec(fieldPath(p)) ?? [];
+  if (field === undefined) {
+    return describeProblem(p);
+  }
+  const value = index === undefined ? "The current value" : `Variant ${flag.variants?.[Number(index)]?.key}`;
+  return `${value} does not match: ${problemsInValue([p], field).map(withField).join("")}`;
+}
+
 export const validateConfigValue = async (env: string, flag: FlagJson, value: FlagJson["value"]): Promise<JsonProblem[]> =>
   problemsInValue(await valueProblems({ env, state: { flag } }, { ...flag, value }), "/value");
 
@@ -83,7 +96,7 @@ function textInput(initial: string) {
 
 function rejectAny(messages: (string | undefined)[]): void {
   if (messages.length > 0) {
-    throw new Error(messages.join("; "));
+    throw new Error(messages.join("\n"));
   }
 }
 
@@ -157,7 +170,9 @@ export function editValue(editor: FlagEditor, variant?: VariantJson): void {
       const next = await valueInput.read(async (text) => {
         const value = (variant || config) && text === initial ? before : parseValue(escaped ? "object" : flag.type, text);
         const edited = config ? { ...flag, value } : withVariant(key, value);
-        rejectAny(problemsAt(await valueProblems(editor, edited), config ? "/value" : `/variants/${index}`).map((p) => p.message));
+        const [problems, parent] = [await valueProblems(editor, edited), config ? "" : `/variants/${index}`];
+        rejectAny(problemsInValue(problems, `${parent}/value`).map(withField));
+        rejectAny(config ? [] : problemsAt(problems, parent).map((p) => p.message));
         return edited;
       });
       editor.change(next);
@@ -169,6 +184,12 @@ export function editSchema(editor: FlagEditor): void {
   const { flag } = editor;
   const input = textInput(formatValue(flag.schema));
   const example = '{"type": "object", "required": ["columns"]}';
+  // A value that the schema rejects is marked at the start of the schema.
+  const validate = async (schema: FlagJson["schema"]): Promise<JsonProblem[]> => {
+    const problems = await valueProblems(editor, { ...flag, schema });
+    const own = problemsInValue(problems, "/schema");
+    return own.length > 0 ? own : problems.slice(0, 1).map((p) => ({ pointer: "", message: describeSchemaProblem(flag, p) }));
+  };
   openDialog({
     title: `Schema of ${flag.key}`,
     text: "A JSON Schema that every value must match. Leave it empty to remove the schema.",
@@ -178,7 +199,7 @@ export function editSchema(editor: FlagEditor): void {
         label="JSON Schema"
         focus
         hint={`For example: ${example}`}
-        validate={async (schema) => problemsInValue(await valueProblems(editor, { ...flag, schema }), "/schema")}
+        validate={validate}
         {...input.props()}
       />
     ),
@@ -187,7 +208,7 @@ export function editSchema(editor: FlagEditor): void {
       const schema = await input.read(async (text) => {
         const parsed = text.trim() ? parseValue("object", text, example) : undefined;
         const problems = await valueProblems(editor, { ...flag, schema: parsed });
-        rejectAny(problems.map((p) => (fieldPath(p).startsWith("/schema") ? describeProblem(p) : p.message)));
+        rejectAny(problems.map((p) => describeSchemaProblem(flag, p)));
         return parsed;
       });
       editor.change({ schema });

@@ -103,6 +103,7 @@ type Config struct {
 
 // Server serves the public API of a cluster server or an edge. It is safe for concurrent use.
 type Server struct {
+	services     *service.Services  // nil on an edge
 	reportCloses reconnect.Pacer    // see closeReportConnectionIfStale
 	evictor      *reconnect.Evictor // of Follow streams; nil on an edge
 
@@ -162,7 +163,7 @@ func NewCore(cfg Config) (*Server, error) {
 	}
 	s.openUsage()
 	s.openTokenUse()
-	all := service.New(service.Config{
+	s.services = service.New(service.Config{
 		Previews:           s.previews,
 		Usage:              s.usage.counts,
 		Peers:              s.peers,
@@ -190,7 +191,7 @@ func NewCore(cfg Config) (*Server, error) {
 		Judge:   cfg.Judge,
 		Version: cfg.Version,
 	})
-	return s, s.mount(func(d *routeTable) { s.mountServerRoutes(d, all) })
+	return s, s.mount(func(d *routeTable) { s.mountServerRoutes(d, s.services) })
 }
 
 // mount builds the mux. It fails if a route declares no permission.

@@ -8,6 +8,8 @@ import (
 	"slices"
 
 	"github.com/hoistflags/hoist/evaluator"
+	"github.com/hoistflags/hoist/fsm"
+	"github.com/hoistflags/hoist/fsm/definitions/cleanup"
 	"github.com/hoistflags/hoist/fsm/model"
 	hoistv1 "github.com/hoistflags/hoist/transport/api/hoist/v1"
 	"github.com/hoistflags/hoist/transport/auth"
@@ -185,4 +187,9 @@ func (u *usageReporter) count(ctx context.Context, scope model.Scope, caller aut
 		part.Application = cmp.Or(part.GetApplication(), usage.ApplicationOf(caller.Record(), nil).Name)
 	}
 	return u.sink.Accept(ctx, scope, batch)
+}
+
+// StaleVerdicts returns the verdicts of an environment's stale flags, for the weekly digest. It must not be called on an edge.
+func (s *Server) StaleVerdicts(ctx context.Context, state *fsm.State, env *fsm.Environment) []cleanup.Verdict {
+	return s.services.StaleVerdicts(ctx, state, env)
 }

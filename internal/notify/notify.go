@@ -18,7 +18,7 @@ type Config struct {
 	Wake      func()                  // requests another pass, and does not block
 	Notifier  Notifier                // nil: notifications stay queued
 	Audience  Audience                // may be nil
-	Clients   any                     // may implement LagDescriber and undeliveredDescriber
+	Clients   any                     // may implement LagDescriber, undeliveredDescriber and staleFinder
 	Meters    Meters                  // may be nil
 	Logger    *slog.Logger
 	PublicURL string // empty: notifications have no links
@@ -30,17 +30,25 @@ type Meters interface {
 }
 
 // Session holds the volatile state of one term. Only one goroutine may call its methods.
-type Session struct{ notifier changeNotifier }
+type Session struct {
+	notifier changeNotifier
+	digests  digester
+}
 
 // NewSession returns a Session whose deliveries end with ctx.
 func NewSession(ctx context.Context, cfg Config) *Session {
 	o := &outbox{Config: cfg, ctx: ctx, busy: map[string]bool{}, through: map[string]uint64{}, outcomes: map[string][]uint64{}}
-	return &Session{changeNotifier{outbox: o}}
+	return &Session{changeNotifier{outbox: o}, digester{outbox: o}}
 }
 
 // Queue proposes the notifications for new audit events. It returns when to call it again unless the state changes earlier.
 func (s *Session) Queue(now time.Time, state *fsm.State) time.Time {
 	return s.notifier.runPass(now, state)
+}
+
+// QueueDigests proposes the weekly digests that are due. It returns when to call it again unless the state changes earlier.
+func (s *Session) QueueDigests(now time.Time) time.Time {
+	return s.digests.runPass(now, s.digests.Store.State()) // Queue may have moved the cursor since the pass began
 }
 
 // Deliver starts the delivery of queued notifications, and commits the results so far. It returns when to call it again.

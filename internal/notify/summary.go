@@ -242,9 +242,15 @@ func linkTo(state *fsm.State, n *fsm.Notification, publicURL string) string {
 		query.Set("env", n.Environment)
 	}
 	kind, key, _ := strings.Cut(n.Subject, "/")
-	if parameter, ok := screenParameters[model.ObjectKind(kind)]; ok && !strings.HasSuffix(n.Kind, ".deleted") {
+	switch parameter, ok := screenParameters[model.ObjectKind(kind)]; {
+	case n.Kind == EventStale:
+		query.Set("only", "stale")
+		if owner, ok := strings.CutPrefix(n.Subject, ownerSubject); ok {
+			query.Set("owner", owner)
+		}
+	case ok && !strings.HasSuffix(n.Kind, ".deleted"):
 		query.Set(parameter, key)
-	} else {
+	default:
 		query.Set("at", "audit")
 	}
 	return publicURL + "/ui/?" + query.Encode()

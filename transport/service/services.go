@@ -8,6 +8,7 @@ package service
 
 import (
 	"cmp"
+	"context"
 	"log/slog"
 	"net/http"
 	"slices"
@@ -15,6 +16,7 @@ import (
 	"connectrpc.com/connect"
 
 	"github.com/hoistflags/hoist/fsm"
+	"github.com/hoistflags/hoist/fsm/definitions/cleanup"
 	"github.com/hoistflags/hoist/internal/system/bootstrap"
 	"github.com/hoistflags/hoist/transport/api/hoist/v1/hoistv1connect"
 	"github.com/hoistflags/hoist/transport/auth"
@@ -78,6 +80,11 @@ func New(cfg Config) *Services {
 		Analyzer: cfg.Judge, Notifications: cfg.Notifications, SignOn: cfg.SignOn,
 	})
 	return &Services{cfg, handler{ops.Reader, cfg.Auth, cfg.Store}, ops}
+}
+
+// StaleVerdicts returns the verdicts of an environment's stale flags.
+func (s *Services) StaleVerdicts(ctx context.Context, state *fsm.State, env *fsm.Environment) []cleanup.Verdict {
+	return s.ops.Items.StaleVerdicts(ctx, state, env)
 }
 
 // Mounted is the path and handler of a Connect service.

@@ -186,6 +186,8 @@ const (
 	Holds             = 13 // a stop holds the planned raises of its flags, by the leader's verdict, and an edit can cut what a schedule serves
 	ServedEmergencies = 13 // an emergency change is compared with what schedules and rollouts serve, instead of being limited by them
 
+	WeeklyDigests = 13 // the outbox records when a target last got its digest of stale flags
+
 	ProtectedLaunches = 13 // by default, rollouts and experiments need approval in a protected environment
 	AutoApply         = 13 // a request can be marked so that its last approval schedules it for that moment
 	PipelineAuthors   = 13 // the user who triggered a pipeline counts as an author of its requests

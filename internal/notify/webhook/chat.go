@@ -64,6 +64,9 @@ type chatData struct {
 
 // newChatMessage formats the notification of a rollout or of any other change.
 func newChatMessage(n *fsm.Notification) (chatMessage, error) {
+	if n.Kind == notify.EventStale {
+		return newDigestMessage(n)
+	}
 	var data chatData
 	if len(n.Data) > 0 {
 		if err := json.Unmarshal(n.Data, &data); err != nil {
@@ -101,6 +104,12 @@ func headline(n *fsm.Notification, data *chatData) string {
 	case data.Title != "":
 		title = describeEvent(n.Kind, noun+"/“"+data.Title+"”")
 	}
+	return withScope(title, n)
+}
+
+// withScope adds the environment and the tenant of a notification to a headline, unless they are its subject.
+func withScope(title string, n *fsm.Notification) string {
+	noun, _, _ := strings.Cut(n.Kind, ".")
 	tenant := " in tenant "
 	if n.Environment != "" && noun != string(model.ObjectEnvironment) {
 		title, tenant = title+" in "+n.Environment, " of "

@@ -51,6 +51,9 @@ func (r receiver) check(name string) error {
 		return errors.New(`environments, tags and severity filter events: set events too, such as events: ["*"]`)
 	}
 	for _, pattern := range r.Events {
+		if pattern == notify.EventStale {
+			return fmt.Errorf("events: only a notification target gets %s; create one with hoist notification create", pattern)
+		}
 		if err := checkEvent(pattern); err != nil {
 			return fmt.Errorf("events: %w", err)
 		}

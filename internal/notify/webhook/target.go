@@ -84,7 +84,7 @@ func checkSeverity(severity string) error {
 }
 
 func checkEvent(pattern string) error {
-	if !notify.KnownEvent(pattern) {
+	if !notify.KnownEvent(pattern) && pattern != notify.EventStale {
 		return fmt.Errorf("%q matches no event type; use a pattern such as flag.killed, flag.* or *", pattern)
 	}
 	return nil

@@ -41,21 +41,12 @@ func (items Items) Stale(
 		return nil, rest.Malformed("days", "must be between 1 and 3650")
 	}
 	period := time.Duration(days) * day
-	evidence := items.usage.ReadEvidence(ctx, env, max(state.Now(), time.Now().UnixMilli()),
-		period) // the state's time advances only with writes
+	evidence := items.readEvidence(ctx, state, env, period)
 	if r.GetIncludeRecent() {
 		evidence.SettledSince = evidence.Now
 	}
-	evidence.LastOverride = func(flag string) (string, int64) { return state.LastOverride(env, flag) }
-	evidence.Triggers = impact.CountTriggers(state, env)
-	evidence.ChangedBy, evidence.NeededBy = flagsOfOpenChanges(state, env)
 	advisor := cleanup.NewAdvisor(evidence)
-
-	var verdicts []cleanup.Verdict
-	for _, flag := range env.Flags() {
-		verdicts = append(verdicts, advisor.Verdict(flag.Key))
-	}
-	slices.SortFunc(verdicts, cleanup.Compare)
+	verdicts := sortedVerdicts(advisor, env)
 	out := &hoistv1.StaleResponse{Position: items.Position(state), ReadWhole: advisor.AllPossiblyUsed(), Warnings: describeDoubts(verdicts),
 		CountedDays: int32(min(period, usage.MaxWindow) / day)}
 	for _, v := range verdicts {
@@ -69,6 +60,29 @@ func (items Items) Stale(
 		out.Flags = append(out.Flags, m)
 	}
 	return out, nil
+}
+
+// StaleVerdicts returns the verdicts that [Items.Stale] lists by default.
+func (items Items) StaleVerdicts(ctx context.Context, state *fsm.State, env *fsm.Environment) []cleanup.Verdict {
+	advisor := cleanup.NewAdvisor(items.readEvidence(ctx, state, env, staleDays*day))
+	return slices.DeleteFunc(sortedVerdicts(advisor, env), func(v cleanup.Verdict) bool { return !v.Stale() })
+}
+
+func (items Items) readEvidence(ctx context.Context, state *fsm.State, env *fsm.Environment, period time.Duration) cleanup.Evidence {
+	now := max(state.Now(), time.Now().UnixMilli()) // the state's time advances only with writes
+	evidence := items.usage.ReadEvidence(ctx, env, now, period)
+	evidence.LastOverride = func(flag string) (string, int64) { return state.LastOverride(env, flag) }
+	evidence.Triggers = impact.CountTriggers(state, env)
+	evidence.ChangedBy, evidence.NeededBy = flagsOfOpenChanges(state, env)
+	return evidence
+}
+
+func sortedVerdicts(advisor *cleanup.Advisor, env *fsm.Environment) (verdicts []cleanup.Verdict) {
+	for _, flag := range env.Flags() {
+		verdicts = append(verdicts, advisor.Verdict(flag.Key))
+	}
+	slices.SortFunc(verdicts, cleanup.Compare)
+	return verdicts
 }
 
 func encodeVerdict(v cleanup.Verdict, counts cleanup.Counts) (*hoistv1.StaleFlag, error) {

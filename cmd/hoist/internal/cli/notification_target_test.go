@@ -140,3 +140,20 @@ func TestNotification_ServerNeedsKeyAndAllowlist(t *testing.T) {
 	mustFail(t, failure.ExitFailed, "notification_allowlist: invalid entry",
 		"config", "check", "--notification-allowlist", "10.0.0.0/8,host:80")
 }
+
+func TestNotification_SendsEachOwnerTheStaleFlags(t *testing.T) {
+	t.Parallel()
+	working, _, got := startWorkingAndBrokenWebhooks(t)
+	startDevServer(t)
+	for key, owner := range map[string]string{"old-invoice": "payments", "old-ranking": "search"} {
+		definition := `{"key":"` + key + `","owner":"` + owner + `","expires":"2020-01-01","type":"boolean","default":{"variant":"off"},
+			"variants":[{"key":"on","value":true},{"key":"off","value":false}]}`
+		mustRun(t, "flag", "create", key, "-f", writeTempFile(t, "flag.json", definition))
+	}
+	mustRun(t, "flag", "create", "fresh", "--owner", "payments")
+	mustRun(t, "notification", "create", "pay", "--format", "slack", "--url", working, "--events", "flag.stale", "--owners", "payments")
+	waitForOutput(t, `flag.stale +owner/payments +dev +delivered`, "notification", "get", "pay")
+	require.Contains(t, got.String(), "1 stale flag of payments in dev")
+	require.Contains(t, got.String(), "• old-invoice (review): ")
+	require.NotRegexp(t, "old-ranking|fresh", got.String())
+}

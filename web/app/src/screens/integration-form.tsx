@@ -29,6 +29,7 @@ const commonEvents = [
   "flag.*",
   "flag.killed",
   "flag.changed",
+  "flag.stale",
   "segment.*",
   "rollout.*",
   "rollout.rolled_back",

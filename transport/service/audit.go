@@ -99,7 +99,8 @@ func (s auditService) query(
 	}
 	state := s.store.State()
 	query, err := s.ops.Query(ctx, state, caller, auditFilter(caller.Tenant, filter), operations.AuditOptions{
-		IncludeReleases: filter.GetIncludeReleases(), OmitWorkloadSignIns: filter.GetOmitWorkloadSignIns(), WithEvidence: withEvidence,
+		IncludeReleases: filter.GetIncludeReleases(), IncludeSegments: filter.GetIncludeSegments(),
+		OmitWorkloadSignIns: filter.GetOmitWorkloadSignIns(), WithEvidence: withEvidence,
 	})
 	return state, query, err
 }

@@ -1,1 +1,1 @@
-import"./chunk-B5PMMS4K.js";
+import"./chunk-3Q4CNGQ4.js";

@@ -120,7 +120,7 @@ func (r *Reader) overrideChanges(event *model.Written) []string {
 
 // flagAfterWrite returns the definition that a flag had after the write of an event, or nil if it is not recorded.
 func (r *Reader) flagAfterWrite(event *model.Audit, target string) []byte {
-	if own := r.findInWrite(event, func(e *model.Audit) bool { return e.Target == target }); own != nil {
+	if own := r.writeOf(event).items[target]; own != nil {
 		return r.recordOf(own, own.After, own.Seq+1)
 	}
 	for w := range r.find(eventsOf(event, target), event.Seq) {

@@ -25,6 +25,12 @@ const (
 	rollbackTitle       = "rollback of the "
 )
 
+// The verbs of the events that make their actor an author of a request, and of those that apply a request.
+var (
+	authoringVerbs = []string{"change.open", "change.edit", "promotion.open", "promotion.edit"}
+	applyingVerbs  = []string{"change.apply", "promotion.execute"}
+)
+
 // request is what the events of a change request, a promotion or a review record.
 type request struct {
 	id     string
@@ -77,7 +83,7 @@ func (r *Reader) originOf(event *model.Audit) Origin {
 }
 
 func isApplication(event *model.Audit) bool {
-	return !isItem(event) && (event.Verb == "change.apply" || event.Verb == "promotion.execute")
+	return !isItem(event) && slices.Contains(applyingVerbs, event.Verb)
 }
 
 func isRollback(event *model.Audit) bool { return !isItem(event) && event.Verb == "promotion.rollback" }

@@ -2,7 +2,6 @@ package evidence
 
 import (
 	"iter"
-	"sort"
 
 	"github.com/hoistflags/hoist/fsm"
 	"github.com/hoistflags/hoist/fsm/model"
@@ -20,7 +19,7 @@ type Reader struct {
 	events      map[uint64]*model.Written // by sequence number
 	records     map[string][]byte         // whole definitions, by digest
 	cachedBytes int                       // of events and records
-	write       []*model.Audit            // the last result of writeOf
+	write       *write                    // the last result of writeOf
 	requests    map[string]*request       // by target
 	flags       map[scopedTarget]string   // the flags of rollouts and experiments
 }
@@ -35,8 +34,6 @@ const (
 	maxCachedBytes = 8 << 20
 	eventOverhead  = 512 // approximate size of an event without its attachments
 	readAhead      = 32
-	// maxWriteEvents limits the events of one write that are examined. Those of its request, rollouts and guards come first.
-	maxWriteEvents = 4096
 )
 
 // NewReader returns a reader of the events up to the head of a state. archive may be nil.
@@ -74,41 +71,6 @@ func (r *Reader) eventAt(seq uint64) *model.Written {
 		r.events[events[i].Seq] = &events[i]
 	}
 	return r.events[seq]
-}
-
-// writeOf returns the first events of the write that an event belongs to, in the event's environment.
-func (r *Reader) writeOf(event *model.Audit) []*model.Audit {
-	isInScope := func(w *model.Audit) bool { return w.Tenant == event.Tenant && w.Environment == event.Environment }
-	if len(r.write) > 0 && r.write[0].Index == event.Index && isInScope(r.write[0]) {
-		return r.write
-	}
-	isInWrite := func(seq uint64) bool {
-		w := r.eventAt(seq)
-		return w != nil && w.Index == event.Index
-	}
-	distance := uint64(1)
-	for distance < event.Seq && isInWrite(event.Seq-distance) {
-		distance *= 2
-	}
-	outside := event.Seq - min(distance, event.Seq)
-	first := outside + uint64(sort.Search(int(event.Seq-outside), func(i int) bool { return isInWrite(outside + uint64(i)) }))
-	r.write = nil
-	for seq := first; seq < first+maxWriteEvents && isInWrite(seq); seq++ {
-		if w := r.eventAt(seq).Audit; isInScope(&w) {
-			r.write = append(r.write, &w)
-		}
-	}
-	return r.write
-}
-
-// findInWrite returns the first event of the same write that is accepted, or nil.
-func (r *Reader) findInWrite(event *model.Audit, accept func(*model.Audit) bool) *model.Audit {
-	for _, w := range r.writeOf(event) {
-		if accept(w) {
-			return w
-		}
-	}
-	return nil
 }
 
 // find yields the matching events that precede the event before, newest first. A before of 0 starts at the newest event.

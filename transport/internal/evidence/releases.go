@@ -1,9 +1,6 @@
 package evidence
 
 import (
-	"bytes"
-
-	"github.com/hoistflags/hoist/fsm"
 	"github.com/hoistflags/hoist/fsm/model"
 	"github.com/hoistflags/hoist/fsm/replay/itemnode"
 )
@@ -47,55 +44,4 @@ func (r *Reader) findFlag(event *model.Audit) string {
 		}
 	}
 	return NotRecorded
-}
-
-// Selection is a filter that can include the rollouts and experiments of a flag.
-type Selection struct {
-	// Filters has one filter for each target. They select no event twice.
-	Filters []model.AuditFilter
-}
-
-// Matches reports whether the selection includes an event.
-func (s Selection) Matches(event *model.Audit) bool {
-	for i := range s.Filters {
-		if s.Filters[i].Matches(event) {
-			// Measurements change nothing, and would bury the other events.
-			return i == 0 || s.Filters[i].Verb != "" || event.Verb != fsm.RecordOutcomes{}.Verb()
-		}
-	}
-	return false
-}
-
-// WithReleases extends a filter whose target is a flag to the rollouts and experiments of that flag.
-func (r *Reader) WithReleases(filter model.AuditFilter) (Selection, error) {
-	selection := Selection{Filters: []model.AuditFilter{filter}}
-	flag, ok := itemnode.CutFlag(filter.Target)
-	if !ok {
-		return selection, nil
-	}
-	known := map[scopedTarget]bool{}
-	add := func(target scopedTarget) {
-		isInScope := filter.IncludesTenant(target.tenant) && (filter.Environment == "" || filter.Environment == target.environment)
-		if isInScope && !known[target] {
-			known[target] = true
-			related := filter
-			related.Tenant, related.Environment, related.Target = target.tenant, target.environment, target.target
-			selection.Filters = append(selection.Filters, related)
-		}
-	}
-	for env, x := range r.state.Experiments() { // a draft has no start yet
-		if x.Flag == flag {
-			add(scopedTarget{env.Tenant(), env.Key(), model.OwnerExperiment + x.Key})
-		}
-	}
-	starts := model.AuditFilter{Tenant: filter.Tenant, Environment: filter.Environment, Until: filter.Until}
-	for _, starts.Verb = range []string{"rollout.start", "rollout.start.override", "experiment.start"} {
-		for w := range r.find(starts, 0) {
-			namesOtherFlag := len(w.Overrides) > len("{}") && !bytes.Contains(w.Overrides, model.MustEncode(flag))
-			if IsRelease(&w.Audit) && !namesOtherFlag && r.flagOf(&w.Audit) == flag {
-				add(scopedTargetOf(&w.Audit))
-			}
-		}
-	}
-	return selection, r.err
 }

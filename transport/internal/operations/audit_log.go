@@ -95,7 +95,7 @@ func (l *AuditLog) ledgerHead(state *fsm.State) uint64 {
 // EventsAfter returns up to limit matching events, oldest first. scanned is the last sequence number examined, which can be beyond the last
 // match. The caller continues from there.
 func (l *AuditLog) EventsAfter(
-	ctx context.Context, state *fsm.State, filter model.AuditFilter, after uint64, limit int,
+	ctx context.Context, state *fsm.State, matches func(*model.Audit) bool, after uint64, limit int,
 ) (out []model.Audit, scanned uint64, err error) {
 	if dropped := lastDroppedEvent(state); l.ledger != nil && after < dropped {
 		if err := l.awaitArchived(ctx, dropped); err != nil {
@@ -107,7 +107,7 @@ func (l *AuditLog) EventsAfter(
 		if len(out) == limit {
 			return false
 		}
-		if scanned = row.Seq; filter.Matches(row) {
+		if scanned = row.Seq; matches(row) {
 			out = append(out, *row)
 		}
 		return true

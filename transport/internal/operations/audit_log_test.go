@@ -130,7 +130,7 @@ func newestSequenceNumbers(f *fixture, filter model.AuditFilter, before uint64, 
 }
 
 func sequenceNumbersAfter(f *fixture, filter model.AuditFilter, after uint64, limit int) (seqs []uint64, scanned uint64, err error) {
-	rows, scanned, err := f.Audit.EventsAfter(f.t.Context(), f.state(), filter, after, limit)
+	rows, scanned, err := f.Audit.EventsAfter(f.t.Context(), f.state(), filter.Matches, after, limit)
 	for _, row := range rows {
 		seqs = append(seqs, row.Seq)
 	}

@@ -25,6 +25,7 @@ type AuditQuery struct {
 // AuditOptions are the parts of a query that no index of the archive covers.
 type AuditOptions struct {
 	IncludeReleases     bool // see hoistv1.AuditFilter
+	IncludeSegments     bool // likewise
 	OmitWorkloadSignIns bool
 	WithEvidence        bool
 }
@@ -38,8 +39,17 @@ func (l *AuditLog) Query(
 	if err != nil {
 		return nil, err
 	}
-	addsReleases := options.IncludeReleases && filter.Target != ""
-	if !addsReleases && !options.WithEvidence {
+	var extensions []func(*evidence.Reader, *evidence.Selection) error
+	if options.IncludeReleases && filter.Target != "" {
+		extensions = append(extensions, (*evidence.Reader).AddReleases)
+	}
+	if options.IncludeSegments {
+		extensions = append(extensions, (*evidence.Reader).AddSegments)
+	}
+	if filter.User != "" {
+		extensions = append(extensions, (*evidence.Reader).AddRequests)
+	}
+	if len(extensions) == 0 && !options.WithEvidence {
 		return q, nil
 	}
 	if l.ledger != nil {
@@ -48,8 +58,10 @@ func (l *AuditLog) Query(
 		}
 	}
 	q.reader, err = evidence.NewReader(state, l.ledger)
-	if err == nil && addsReleases {
-		q.selection, err = q.reader.WithReleases(filter)
+	for _, extend := range extensions {
+		if err == nil {
+			err = extend(q.reader, &q.selection)
+		}
 	}
 	return q, err
 }
@@ -58,8 +70,16 @@ func (q *AuditQuery) omits(event model.Audit) bool {
 	return !q.selection.Matches(&event) || q.isHidden(event) || q.options.OmitWorkloadSignIns && event.Verb == fsm.SignInWorkload{}.Verb()
 }
 
+func (q *AuditQuery) includes(event *model.Audit) bool { return !q.omits(*event) }
+
 // Newest returns up to limit events that precede the event before, newest first. A before of 0 starts at the newest event.
 func (q *AuditQuery) Newest(ctx context.Context, before uint64, limit int) (events []model.Written, err error) {
+	if q.selection.Filters[0].User != "" {
+		events, err = q.reader.NewestApplied(&q.selection, before, limit, q.omits)
+		if err != nil {
+			return nil, err
+		}
+	}
 	for _, filter := range q.selection.Filters {
 		found, err := q.log.NewestEventsExcept(ctx, q.state, filter, before, limit, q.omits)
 		if err != nil {
@@ -67,6 +87,7 @@ func (q *AuditQuery) Newest(ctx context.Context, before uint64, limit int) (even
 		}
 		events = append(events, found...)
 		slices.SortFunc(events, func(a, b model.Written) int { return cmp.Compare(b.Seq, a.Seq) })
+		events = slices.CompactFunc(events, func(a, b model.Written) bool { return a.Seq == b.Seq })
 		events = events[:min(len(events), limit)]
 	}
 	return events, nil
@@ -74,12 +95,7 @@ func (q *AuditQuery) Newest(ctx context.Context, before uint64, limit int) (even
 
 // After returns up to limit events that follow the event after, oldest first. See AuditLog.EventsAfter for scanned.
 func (q *AuditQuery) After(ctx context.Context, after uint64, limit int) (events []model.Audit, scanned uint64, err error) {
-	filter := q.selection.Filters[0]
-	if len(q.selection.Filters) > 1 {
-		filter.Target = ""
-	}
-	events, scanned, err = q.log.EventsAfter(ctx, q.state, filter, after, limit)
-	return slices.DeleteFunc(events, q.omits), scanned, err
+	return q.log.EventsAfter(ctx, q.state, q.includes, after, limit)
 }
 
 // Encode encodes an event, with its evidence if the options ask for it.
@@ -100,7 +116,6 @@ func (q *AuditQuery) Encode(event model.Audit) (*hoistv1.AuditRow, error) {
 func (q *AuditQuery) WriteCSV(ctx context.Context, after uint64, isContinued bool) (evidence.Part, error) {
 	filter := &q.selection.Filters[0]
 	return q.reader.WriteCSV(ctx, evidence.Export{
-		Includes: func(event *model.Audit) bool { return !q.omits(*event) },
-		After:    after, From: filter.From, Until: filter.Until, IsContinued: isContinued,
+		Includes: q.includes, After: after, From: filter.From, Until: filter.Until, IsContinued: isContinued,
 	})
 }

@@ -104,3 +104,47 @@ func TestAuditExport_ReleaseNamesEveryoneWhoPermittedIt(t *testing.T) {
 	release := evidenceOfBeta(t, "rollout.land")
 	require.Equal(t, [][]string{{"ed", "olga"}, {"amy", "art"}}, [][]string{release.Authors, release.Approvers})
 }
+
+func TestAuditList_UserIncludesWhatAnApproverApplied(t *testing.T) {
+	startDevServer(t)
+	erin, anna := hoisttest.CreateToken(t, "erin", "editor"), hoisttest.CreateToken(t, "anna", "admin")
+	mustRunLine(t, "flag create beta --default off")
+	mustRunLine(t, "flag create other --default off")
+	mustRunLine(t, "env policy --protected --approvals 1")
+	hoisttest.UseToken(t, erin)
+	mustRunLine(t, "flag enable beta --change Enable")
+	id := strings.TrimSpace(mustRunLine(t, "change list -o name"))
+	hoisttest.UseToken(t, anna)
+	mustRunLine(t, "change approve "+id)
+	mustRunLine(t, "change apply "+id)
+	mustRunLine(t, "flag kill other")
+
+	for _, command := range []string{"audit list", "audit export", "audit export -o csv"} {
+		events := mustRunLine(t, command+" --user erin")
+		require.Equal(t, 1, strings.Count(events, "flag/beta"), events)
+		require.NotRegexp(t, `flag/other|change\.approve`, events)
+		require.Equal(t, 1, strings.Count(mustRunLine(t, command+" --user anna"), "flag/beta"))
+	}
+	var paged []string
+	for before := "0"; ; {
+		if before = strings.TrimSpace(mustRun(t, strings.Fields("audit list --user erin -o name --limit 1 --before "+before)...)); before == "" {
+			break
+		}
+		paged = append(paged, before)
+	}
+	require.Equal(t, strings.Fields(mustRunLine(t, "audit list --user erin -o name")), paged)
+}
+
+func TestAuditExport_ReportsAFilterThatCanSelectNothing(t *testing.T) {
+	startDevServer(t)
+	mustRunLine(t, "flag create f1")
+	mustFail(t, failure.ExitUsage, "the period is empty", strings.Fields("audit export --since 2026-10-01 --until 2026-10-01")...)
+	for _, format := range []string{"json", "csv"} {
+		export := "audit export -o " + format
+		require.Contains(t, mustRunLine(t, export+" --flag F1"), `no event of flag "F1" at all`)
+		require.Contains(t, mustRunLine(t, export+" --user nobody"), `no event of user "nobody" at all`)
+		notes := mustRunLine(t, export+" --flag f1 --until 2020-01-01 --timezone UTC")
+		require.NotContains(t, notes, "at all")
+		require.Contains(t, notes, "exported the events before 2020-01-01T00:00:00Z")
+	}
+}

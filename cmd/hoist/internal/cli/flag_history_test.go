@@ -34,3 +34,23 @@ func TestFlagHistory_ListsKillsBetweenVersions(t *testing.T) {
 	require.NotContains(t, earlier, "no longer killed")
 	require.NotContains(t, mustRun(t, "flag", "history", "checkout", "-o", "json"), "flag.kill")
 }
+
+func TestFlagHistory_ListsTheEditsOfItsSegmentsWhileItUsedThem(t *testing.T) {
+	t.Parallel()
+	startDevServer(t)
+	for _, line := range []string{
+		"flag create checkout --enabled --default off", "segment create pilot", "segment create other", "segment add pilot too-early",
+	} {
+		mustRunLine(t, line)
+	}
+	mustRun(t, "flag", "rule", "add", "checkout", "--id", "pilot", "--if", "in segment pilot", "--then", "on")
+	for _, line := range []string{
+		"segment add pilot in-use", "segment add other unrelated", "flag rule remove checkout pilot", "segment add pilot too-late",
+	} {
+		mustRunLine(t, line)
+	}
+	history := mustRunLine(t, "flag history checkout")
+	require.Regexp(t, `pilot: .*in-use`, history)
+	require.NotRegexp(t, `too-early|unrelated|too-late`, history)
+	require.NotContains(t, mustRunLine(t, "audit list --flag checkout"), "segment")
+}

@@ -128,7 +128,8 @@ type AuditFilter struct {
 	Target string `protobuf:"bytes,2,opt,name=target,proto3" json:"target,omitempty"`
 	// A glob for the target's key: * matches any sequence of characters, ? one character.
 	KeyPattern string `protobuf:"bytes,3,opt,name=key_pattern,json=keyPattern,proto3" json:"key_pattern,omitempty"`
-	// ID or email of the actor, or the owner of the token.
+	// ID or email of the actor, or the owner of the token. It also selects the writes that applied this
+	// user's change requests and promotions.
 	User          string `protobuf:"bytes,4,opt,name=user,proto3" json:"user,omitempty"`
 	CorrelationId string `protobuf:"bytes,5,opt,name=correlation_id,json=correlationId,proto3" json:"correlation_id,omitempty"`
 	Verb          string `protobuf:"bytes,6,opt,name=verb,proto3" json:"verb,omitempty"`
@@ -141,6 +142,9 @@ type AuditFilter struct {
 	// If the target is a flag, also selects the events of its rollouts and experiments. A token that
 	// is limited to some environments reads such events only with this field.
 	IncludeReleases bool `protobuf:"varint,10,opt,name=include_releases,json=includeReleases,proto3" json:"include_releases,omitempty"`
+	// If the target is a flag and the environment is set, also selects the events that the flag's
+	// segments had while it used them.
+	IncludeSegments bool `protobuf:"varint,11,opt,name=include_segments,json=includeSegments,proto3" json:"include_segments,omitempty"`
 	unknownFields   protoimpl.UnknownFields
 	sizeCache       protoimpl.SizeCache
 }
@@ -241,6 +245,13 @@ func (x *AuditFilter) GetOmitWorkloadSignIns() bool {
 func (x *AuditFilter) GetIncludeReleases() bool {
 	if x != nil {
 		return x.IncludeReleases
+	}
+	return false
+}
+
+func (x *AuditFilter) GetIncludeSegments() bool {
+	if x != nil {
+		return x.IncludeSegments
 	}
 	return false
 }
@@ -977,7 +988,7 @@ const file_hoist_v1_audit_proto_rawDesc = "" +
 	"\x06before\x18\x04 \x01(\x04R\x06before\x12-\n" +
 	"\x06filter\x18\x05 \x01(\v2\x15.hoist.v1.AuditFilterR\x06filter\x12\x1a\n" +
 	"\bevidence\x18\x06 \x01(\bR\bevidence\x12)\n" +
-	"\x04read\x18\x0f \x01(\v2\x15.hoist.v1.ReadOptionsR\x04read\"\xfb\x02\n" +
+	"\x04read\x18\x0f \x01(\v2\x15.hoist.v1.ReadOptionsR\x04read\"\xa6\x03\n" +
 	"\vAuditFilter\x12 \n" +
 	"\venvironment\x18\x01 \x01(\tR\venvironment\x12\x16\n" +
 	"\x06target\x18\x02 \x01(\tR\x06target\x12\x1f\n" +
@@ -990,7 +1001,8 @@ const file_hoist_v1_audit_proto_rawDesc = "" +
 	"\x05until\x18\b \x01(\v2\x1a.google.protobuf.TimestampR\x05until\x123\n" +
 	"\x16omit_workload_sign_ins\x18\t \x01(\bR\x13omitWorkloadSignIns\x12)\n" +
 	"\x10include_releases\x18\n" +
-	" \x01(\bR\x0fincludeReleases\"\xbd\x01\n" +
+	" \x01(\bR\x0fincludeReleases\x12)\n" +
+	"\x10include_segments\x18\v \x01(\bR\x0fincludeSegments\"\xbd\x01\n" +
 	"\x11ListAuditResponse\x12&\n" +
 	"\x04rows\x18\x01 \x03(\v2\x12.hoist.v1.AuditRowR\x04rows\x12\x19\n" +
 	"\bhead_seq\x18\x02 \x01(\x04R\aheadSeq\x12\x1b\n" +

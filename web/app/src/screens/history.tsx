@@ -26,8 +26,8 @@ interface Entry {
   event: AuditRowJson;
   summary: string;
   version?: VersionJson;
-  /** The rollout or experiment of the event. */
-  release?: { kind: string; key: string };
+  /** The rollout, experiment or segment of an event that is not the object's own. */
+  related?: { kind: string; key: string };
   /** Absent if the event created no version, or if the previous version is no longer retained. */
   sides?: { before: Definition | undefined; after: Definition | undefined };
 }
@@ -48,16 +48,20 @@ const isListed = (row: AuditRowJson) =>
   !row.target?.startsWith("rollout/") || row.actor?.kind !== "system" || /^rollout\.(start|land|rollback|abort)$/.test(row.verb ?? "");
 
 /** eventEntry describes an event that created no version. */
-function eventEntry(event: AuditRowJson, rollouts: RolloutJson[]): Entry {
+function eventEntry(event: AuditRowJson, rollouts: RolloutJson[], isOwn: boolean): Entry {
   const { kind, key } = parseTarget(event.target);
+  if (kind === "segment" && !isOwn) {
+    const changes = event.evidence?.changes?.join("; ") || describeEvent(event);
+    return { event, summary: `Segment ${key}: ${changes}`, related: { kind, key } };
+  }
   const ended = rollouts.find((r) => r.id === key && r.phase === "rolled_back" && r.endEvent?.revision === event.revision);
   const summary = ended
     ? `Rolled back: ${withoutAdvice(ended.summary)}`
     : describeEvent(event) + (reasonOf(event) && `: ${reasonOf(event)}`);
-  return { event, summary, release: kind === "rollout" || kind === "experiment" ? { kind, key } : undefined };
+  return { event, summary, related: isOwn ? undefined : { kind, key } };
 }
 
-/** loadPage merges the versions up to a revision with the audit events that created no version, such as kills and rollouts. */
+/** loadPage merges the versions up to a revision with the audit events that created no version, such as kills and segment edits. */
 async function loadPage(ref: ObjectRef, size: number, upTo: string | undefined): Promise<Page> {
   const [isFlag, target] = [ref.kind === "flag", `${ref.kind}/${ref.key}`];
   const [versions, listed] = await Promise.all([
@@ -65,7 +69,7 @@ async function loadPage(ref: ObjectRef, size: number, upTo: string | undefined):
     isFlag ? api.read("RolloutService/List", { environment: ref.env, flag: ref.key }) : undefined,
   ]);
   const until = upTo && versions[0]?.at && new Date(Date.parse(versions[0].at) + 1).toISOString();
-  const filter = { environment: ref.env, target, includeReleases: true, since: versions[size]?.at, until };
+  const filter = { environment: ref.env, target, includeReleases: true, includeSegments: true, since: versions[size]?.at, until };
   const rows = await loadEvents(filter, maxEvents, { evidence: true });
   const definitions = versions.map((v) => decodeRecord(v.record));
   const entries = versions.slice(0, size).map((version, i): Entry => {
@@ -81,10 +85,10 @@ async function loadPage(ref: ObjectRef, size: number, upTo: string | undefined):
   const isVersion = (r: AuditRowJson) =>
     r.target === target && !/^flag\.(un)?kill$/.test(r.verb ?? "") && versions.some((v) => v.revision === r.revision);
   const others = rows.filter((r) => Number(r.revision) > oldest && Number(r.revision) <= newest && !isVersion(r) && isListed(r));
-  const [releases, own] = [others.filter((r) => r.target !== target), others.filter((r) => r.target === target)];
-  const describe = (event: AuditRowJson) => eventEntry(event, listed?.rollouts ?? []);
+  const [related, own] = [others.filter((r) => r.target !== target), others.filter((r) => r.target === target)];
+  const describe = (event: AuditRowJson) => eventEntry(event, listed?.rollouts ?? [], event.target === target);
   return {
-    entries: [...releases.map(describe), ...entries, ...own.map(describe)].sort(
+    entries: [...related.map(describe), ...entries, ...own.map(describe)].sort(
       (a, b) => Number(b.event.revision) - Number(a.event.revision),
     ),
     hasAllEvents: rows.length < maxEvents,
@@ -118,7 +122,7 @@ function HistoryPage({ object, revision, upTo, current }: PageProps) {
   const newest = current ?? page.data?.current;
   return (
     <>
-      {page.data?.entries.map(({ event, summary, version, release, sides }, i) => (
+      {page.data?.entries.map(({ event, summary, version, related, sides }, i) => (
         <li key={`${event.revision} ${event.seq}`}>
           <When at={event.at} />
           <Disclosure
@@ -127,10 +131,10 @@ function HistoryPage({ object, revision, upTo, current }: PageProps) {
               <>
                 <Attribution write={event} />
                 {version && describeReason(event)}
-                {release && (
+                {related && (
                   <>
                     {" "}
-                    · <a href={screen({ [release.kind]: release.key })}>View {release.kind}</a>
+                    · <a href={screen({ [related.kind]: related.key })}>View {related.kind}</a>
                   </>
                 )}
               </>
@@ -159,7 +163,7 @@ function HistoryPage({ object, revision, upTo, current }: PageProps) {
         </li>
       ))}
       {page.data?.hasAllEvents === false && (
-        <li class="plain muted">Earlier kills, schedules and rollouts of this period are only in the audit log.</li>
+        <li class="plain muted">Earlier kills, schedules, rollouts and segment edits of this period are only in the audit log.</li>
       )}
       {(!page.data || page.error) && (
         <li class="plain">

@@ -38,7 +38,7 @@ func (o *auditOptions) addFlags(c *cobra.Command) {
 	f.StringVarP(&o.filter.Environment, "env", "e", "", "only this environment; the default is all")
 	f.StringVar(&o.flag, "flag", "", "only this flag or config, with its rollouts and experiments")
 	f.StringVar(&o.filter.KeyPattern, "key", "", "only keys that match this pattern: * matches any characters, ? matches one")
-	f.StringVar(&o.filter.User, "user", "", "only changes by this user: ID, email or token owner")
+	f.StringVar(&o.filter.User, "user", "", "only changes that this user made or requested: ID, email or token owner")
 	f.StringVar(&o.filter.Verb, "verb", "", "only this verb, for example flag.kill")
 	f.StringVar(&o.filter.CorrelationId, "correlation", "", "only changes made with this X-Correlation-ID")
 	f.String("since", "", "only events from this time on: a date, a time, or a duration ago, such as 24h or 7d")
@@ -61,6 +61,10 @@ func (o *auditOptions) build(a *command.App, cmd *cobra.Command) (*hoistv1.Audit
 	o.filter.OmitWorkloadSignIns = o.omitSignIns && !o.all && o.filter.GetVerb() == ""
 	since, sinceErr := a.ReadTimestamp(cmd, "since", input.PastTime)
 	until, untilErr := a.ReadTimestamp(cmd, "until", input.PastTime)
+	if since != nil && until != nil && !since.AsTime().Before(until.AsTime()) {
+		return nil, &failure.Error{Code: failure.ExitUsage, Message: "the period is empty, because it ends where --until begins",
+			Try: "a later --until; to include a day, give the date of the next day"}
+	}
 	o.filter.Since, o.filter.Until = since, until
 	return &o.filter, cmp.Or(sinceErr, untilErr)
 }

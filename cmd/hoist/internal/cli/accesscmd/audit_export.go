@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"time"
 
 	"github.com/spf13/cobra"
 	"google.golang.org/protobuf/encoding/protojson"
@@ -47,14 +48,18 @@ func auditExportCommand(a *command.App) *cobra.Command {
 			if !output.IsTerminal(a.Stdout) { // there the events themselves show progress
 				defer a.Progress("exporting the audit log")()
 			}
+			export := exportJSON
 			if a.Output == "csv" {
-				return exportCSV(cmd.Context(), a, n, &hoistv1.ExportAuditRequest{Filter: filter, After: after})
+				export = exportCSV
 			}
-			out := bufio.NewWriter(a.Stdout)
-			_, err = forEachAuditEvent(cmd.Context(), n, filter, after, func(r *hoistv1.AuditRow) error {
-				return writeAuditEvent(out, r)
-			})
-			return errors.Join(err, out.Flush())
+			events, err := export(cmd.Context(), a, n, filter, after)
+			if err == nil && events == 0 {
+				err = checkAuditFilter(cmd.Context(), a, n, filter)
+			}
+			if err == nil {
+				notePeriod(a, filter)
+			}
+			return err
 		},
 	}
 	o.addFlags(c)
@@ -62,28 +67,46 @@ func auditExportCommand(a *command.App) *cobra.Command {
 	return a.Printing(a.Remote(c), "json", "csv")
 }
 
+// notePeriod prints the limits of an export that has an end, because a date in --until excludes that day.
+func notePeriod(a *command.App, filter *hoistv1.AuditFilter) {
+	if filter.GetUntil() == nil {
+		return
+	}
+	since := ""
+	if filter.GetSince() != nil {
+		since = "since " + filter.GetSince().AsTime().Format(time.RFC3339) + " and "
+	}
+	a.Notef("exported the events %sbefore %s", since, filter.GetUntil().AsTime().Format(time.RFC3339))
+}
+
+func exportJSON(ctx context.Context, a *command.App, n *remote.Node, filter *hoistv1.AuditFilter, after uint64) (events int, err error) {
+	out := bufio.NewWriter(a.Stdout)
+	_, err = forEachAuditEvent(ctx, n, filter, after, func(r *hoistv1.AuditRow) error {
+		events++
+		return writeAuditEvent(out, r)
+	})
+	return events, errors.Join(err, out.Flush())
+}
+
 // exportCSV copies the parts of the file that the server writes.
-func exportCSV(ctx context.Context, a *command.App, n *remote.Node, request *hoistv1.ExportAuditRequest) error {
-	for events := 0; ; {
+func exportCSV(ctx context.Context, a *command.App, n *remote.Node, filter *hoistv1.AuditFilter, after uint64) (events int, err error) {
+	request := &hoistv1.ExportAuditRequest{Filter: filter, After: after}
+	for {
 		part, err := n.Audit.Export(ctx, request)
 		if err != nil {
-			return err
+			return events, err
 		}
 		if part.GetWarning() != "" {
 			a.Notef("warning: %s", part.GetWarning())
 		}
 		if _, err := io.WriteString(a.Stdout, part.GetCsv()); err != nil {
-			return err
+			return events, err
 		}
 		events += int(part.GetEvents())
 		request.PageToken = part.GetNextPageToken()
-		if request.PageToken != "" {
-			continue
+		if request.PageToken == "" {
+			return events, nil
 		}
-		if events == 0 {
-			return checkAuditFilter(ctx, a, n, request.GetFilter())
-		}
-		return nil
 	}
 }
 

@@ -12,6 +12,7 @@ import (
 	"github.com/hoistflags/hoist/cmd/hoist/internal/failure"
 	"github.com/hoistflags/hoist/cmd/hoist/internal/remote"
 	"github.com/hoistflags/hoist/fsm"
+	"github.com/hoistflags/hoist/fsm/replay/itemnode"
 	"github.com/hoistflags/hoist/internal/format/spelling"
 	hoistv1 "github.com/hoistflags/hoist/transport/api/hoist/v1"
 )
@@ -21,9 +22,29 @@ import (
 
 var verbPattern = regexp.MustCompile(`^[a-z]+\.[a-z-]+$`)
 
-// checkAuditFilter rejects a filter with a mistyped verb or environment.
+// checkAuditFilter rejects a filter with a mistyped verb or environment, and warns of a user or a flag that the log does not know.
 func checkAuditFilter(ctx context.Context, a *command.App, n *remote.Node, filter *hoistv1.AuditFilter) error {
-	return cmp.Or(checkAuditVerb(a, filter.GetVerb()), checkAuditEnvironment(ctx, n, filter.GetEnvironment()))
+	if err := cmp.Or(checkAuditVerb(a, filter.GetVerb()), checkAuditEnvironment(ctx, n, filter.GetEnvironment())); err != nil {
+		return err
+	}
+	if user := filter.GetUser(); user != "" {
+		if err := warnIfNoEvents(ctx, a, n, "user", user, &hoistv1.AuditFilter{Environment: filter.GetEnvironment(), User: user}); err != nil {
+			return err
+		}
+	}
+	if flag, ok := itemnode.CutFlag(filter.GetTarget()); ok {
+		return warnIfNoEvents(ctx, a, n, "flag", flag, &hoistv1.AuditFilter{Environment: filter.GetEnvironment(), Target: filter.GetTarget()})
+	}
+	return nil
+}
+
+func warnIfNoEvents(ctx context.Context, a *command.App, n *remote.Node, noun, name string, filter *hoistv1.AuditFilter) error {
+	events, err := n.Audit.List(ctx, &hoistv1.ListAuditRequest{Filter: filter, Newest: true, Limit: 1})
+	if err == nil && len(events.GetRows()) == 0 {
+		log := strings.TrimSuffix("the audit log of "+filter.GetEnvironment(), " of ")
+		a.Notef("warning: %s has no event of %s %q at all; check its spelling and case", log, noun, name)
+	}
+	return err
 }
 
 // checkAuditVerb rejects a verb that no event can have. Only commands write the events of flags and segments. Other objects also have

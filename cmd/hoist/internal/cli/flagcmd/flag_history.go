@@ -32,8 +32,9 @@ func flagHistoryCommand(a *command.App) *cobra.Command {
 	c := &cobra.Command{
 		Use:   "history KEY [FROM TO]",
 		Short: "List the versions of a flag, or compare two of them",
-		Long: `List the versions of a flag or config, newest first, with its kills, rollouts and experiments between them. This also works for a
-deleted flag. A terminal shows one line for each; -o wide shows all changes and their effect. JSON and YAML list only the versions.
+		Long: `List the versions of a flag or config, newest first, with its kills, rollouts, experiments and the edits of its segments between them.
+This also works for a deleted flag. A terminal shows one line for each; -o wide shows all changes and their effect. JSON and YAML list only
+the versions.
 
 --diff compares the versions at the revisions FROM and TO, or the last two.`,
 		Example: "  hoist flag history new-checkout\n  hoist flag history new-checkout -o json --limit 100\n  hoist flag history new-checkout --diff 12 15",
@@ -148,15 +149,17 @@ func withEventLines(
 	const maxEvents = 1000
 	target, oldest := itemnode.Flag(request.GetKey()), versions[len(versions)-1]
 	response, err := n.Audit.List(ctx, &hoistv1.ListAuditRequest{Newest: true, Limit: maxEvents, Evidence: true,
-		Filter: &hoistv1.AuditFilter{Environment: n.Environment, Target: target, Since: oldest.at, IncludeReleases: true}})
+		Filter: &hoistv1.AuditFilter{
+			Environment: n.Environment, Target: target, Since: oldest.at, IncludeReleases: true, IncludeSegments: true,
+		}})
 	if err != nil {
-		a.Notef("note: kills and rollouts are not listed, because the audit log cannot be read: %s", failure.From(err).Message)
+		a.Notef("note: kills, rollouts and segment edits are not listed, because the audit log cannot be read: %s", failure.From(err).Message)
 		return versions
 	}
 	events := response.GetRows()
 	if len(events) == maxEvents {
-		a.Notef("note: kills and rollouts before revision %d are not listed; hoist audit list --flag %s shows them",
-			events[0].GetRevision(), request.GetKey())
+		a.Notef("note: kills, rollouts and segment edits before revision %d are not listed; hoist audit list shows them",
+			events[0].GetRevision())
 	}
 	var others []historyLine
 	for _, e := range slices.Backward(events) {
@@ -175,8 +178,8 @@ func withEventLines(
 	return append(versions, others...)
 }
 
-// describeEvent returns the text of a kill, an unkill, or an event of a rollout or an experiment, and otherwise "". It omits a completion,
-// which has a version, and the cluster's own events that change no user's result.
+// describeEvent returns the text of a kill, an unkill, or an event of a segment, a rollout or an experiment, and otherwise "". It omits a
+// completion, which has a version, and the cluster's own events that change no user's result.
 func describeEvent(e *hoistv1.AuditRow, flag string) string {
 	if e.GetTarget() == flag {
 		text := map[string]string{fsm.Kill{}.Verb(): "killed", fsm.Unkill{}.Verb(): "no longer killed"}[e.GetVerb()]

@@ -1,1 +1,0 @@
-import{b as o,c as r}from"./chunk-BYBQOEUM.js";import"./chunk-7HOHTAL3.js";import"./chunk-BA6IWAS6.js";import"./chunk-P5CTZSZD.js";import"./chunk-PWG2SWJG.js";import"./chunk-7GLPP7K7.js";import"./chunk-4EIAXLOR.js";import"./chunk-UQVJ3SMB.js";import"./chunk-YFGLEWJX.js";import"./chunk-B5PMMS4K.js";export{r as Experiment,o as State};

@@ -1,0 +1,1 @@
+import{Ib as o}from"./chunk-OH7LKXKX.js";import"./chunk-3Q4CNGQ4.js";export{o as Flag};

@@ -1,1 +1,0 @@
-import{a as o,b as r}from"./chunk-2XSMV6RJ.js";import"./chunk-ZWBB2HGT.js";import"./chunk-7GLPP7K7.js";import"./chunk-LUGEIZOG.js";import"./chunk-32CWCJX4.js";import"./chunk-4EIAXLOR.js";import"./chunk-UQVJ3SMB.js";import"./chunk-YFGLEWJX.js";import"./chunk-B5PMMS4K.js";export{r as ReviewActions,o as confirmCancel};

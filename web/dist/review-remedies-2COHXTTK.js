@@ -1,1 +1,0 @@
-import{a as o,b as r,c as m}from"./chunk-LUGEIZOG.js";import"./chunk-32CWCJX4.js";import"./chunk-4EIAXLOR.js";import"./chunk-UQVJ3SMB.js";import"./chunk-YFGLEWJX.js";import"./chunk-B5PMMS4K.js";export{o as editActions,r as editAlternative,m as unblockActions};

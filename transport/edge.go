@@ -183,6 +183,7 @@ func (e *edge) Record(ctx context.Context, scope model.Scope, r *hoistv1.RecordE
 	defer cancel()
 	if server := replica.Upstream(); server != nil {
 		r.Environment = scope.Environment
+		r.FromAnyone = r.GetFromAnyone() || e.keyring == nil
 		out, err := server.Events.Record(ctx, r)
 		if err == nil {
 			return out, nil

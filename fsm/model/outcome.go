@@ -42,7 +42,8 @@ type OutcomeMetric struct {
 	// total is divided by the number of users.
 	Denominator string `json:"denominator,omitempty"`
 
-	// Whose events count: `servers` ignores those of client tokens, which any visitor can send. Default: `any`.
+	// Whose events count: `servers` ignores those of client tokens, which any visitor can send. Default: `any` for a
+	// client-visible flag, and `servers` for other flags.
 	From string `json:"from,omitempty"`
 }
 
@@ -131,6 +132,10 @@ type MetricOutcomes struct {
 
 	Final     *OutcomePoint    `json:"final,omitzero"`      // the totals at the planned end; nil before it
 	Breakdown []BreakdownGroup `json:"breakdown,omitempty"` // of an experiment, in order of first appearance
+
+	// ServersOnly limits the metric to events that are known to come from a server. The start decides it, so that the rule never changes
+	// while users are counted. Since state version 13.
+	ServersOnly bool `json:"serversOnly,omitzero"`
 }
 
 // OutcomeCount holds the totals of the users of one arm whose window has passed.

@@ -34,6 +34,9 @@ type OutcomeIntake struct {
 	// Outcomes of a rollout that tests each weight alone, by the weight at which they arrived. Since VersionWeightTests.
 	MatchedAtWeight int64 `json:"matchedAtWeight,omitzero"` // inside the user's window at that weight
 	Returning       int64 `json:"returning,omitzero"`       // of a user who was exposed earlier, and whom that weight did not count yet
+
+	// Outcomes that a metric with ServersOnly ignored, although they may be its only source. Since state version 13.
+	FromPages int64 `json:"fromPages,omitzero"`
 }
 
 // Rejection counts the events that were not used for one reason.
@@ -77,6 +80,7 @@ func (in *Intake) With(report *Intake) *Intake {
 		o.Rejected, o.LateControl, o.LateTreatment =
 			o.Rejected+more.Rejected, o.LateControl+more.LateControl, o.LateTreatment+more.LateTreatment
 		o.MatchedAtWeight, o.Returning = o.MatchedAtWeight+more.MatchedAtWeight, o.Returning+more.Returning
+		o.FromPages += more.FromPages
 	}
 	next.Outcomes, next.Rejected = outcomes, slices.Clone(next.Rejected)
 	for _, r := range report.Rejected {

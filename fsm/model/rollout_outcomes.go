@@ -32,7 +32,9 @@ func (c *Comparison) Compares(metrics []OutcomeMetric) {
 func (c *Comparison) resetCounts() {
 	c.Compared, c.Rounds, c.Intake, c.AtWeight = slices.Clone(c.Compared), nil, nil, nil
 	for i := range c.Compared {
+		serversOnly := c.Compared[i].ServersOnly
 		c.Compared[i] = newRolloutTotals(c.Compared[i].Metric)
+		c.Compared[i].ServersOnly = serversOnly
 	}
 }
 

@@ -5,6 +5,8 @@ import (
 	"fmt"
 	"slices"
 
+	"github.com/dustin/go-humanize/english"
+
 	"github.com/hoistflags/hoist/fsm/model"
 	"github.com/hoistflags/hoist/fsm/replay/rolloutrule"
 )
@@ -72,8 +74,21 @@ func missingEventText(m *model.MetricOutcomes, by string) string {
 	text := fmt.Sprintf(
 		"no counted user had the event %q; if some should have, check its name and that it carries the same %s as the exposures",
 		event, cmp.Or(by, "targetingKey"))
-	if m.Metric.From == rolloutrule.FromServers {
+	if m.ServersOnly || m.Metric.From == rolloutrule.FromServers {
 		text += "; the metric ignores events that are sent with a client token"
 	}
 	return text
+}
+
+// isOnlyFromPages reports whether a metric has ignored the events of pages, and has received none from a server.
+func isOnlyFromPages(m *model.MetricOutcomes, o model.OutcomeIntake) bool {
+	return o.FromPages > 0 && o == model.OutcomeIntake{FromPages: o.FromPages} &&
+		!slices.ContainsFunc(slices.Concat(m.Arms, slices.Concat(m.Strata...)), hasEvents)
+}
+
+// onlyFromPagesText explains why isOnlyFromPages is true.
+func onlyFromPagesText(m *model.MetricOutcomes, o model.OutcomeIntake) string {
+	return fmt.Sprintf("ignored %s %q from pages or an edge without authentication, and no server has sent any; to count them, run "+
+		"`hoist metric put %s --from any` and start again; if they are forged, use `--from servers`",
+		english.Plural(int(o.FromPages), "event", ""), m.Metric.Event, m.Metric.Key)
 }

@@ -16,6 +16,7 @@ const (
 	gapSampleRatio      gapKind = "sample_ratio"      // the exposures are not split as configured
 	gapNoResult         gapKind = "no_result"         // too few users are counted, or the metric cannot be read
 	gapNoEvents         gapKind = "no_events"         // no variant has an event, and that indicates missing instrumentation
+	gapOnlyFromPages    gapKind = "only_from_pages"   // the metric counts the events of servers, and only pages have sent any
 	gapUnusableOutcomes gapKind = "unusable_outcomes" // the treatment has almost no event, and most outcomes could not be attributed
 	gapReturningUsers   gapKind = "returning_users"   // a rollout of state version 5 has yet to count the returning users of its weight
 )
@@ -74,6 +75,8 @@ func checkReadiness(e metricEvidence) (gaps []evidenceGap) {
 		gaps = append(gaps, evidenceGap{gapNoResult, text})
 	}
 	switch {
+	case isOnlyFromPages(e.totals, outcomesOf(e.intake, e.metric)):
+		gaps = append(gaps, evidenceGap{gapOnlyFromPages, onlyFromPagesText(e.totals, outcomesOf(e.intake, e.metric))})
 	case noData(e.totals):
 		gaps = append(gaps, evidenceGap{gapNoEvents, noDataText(e.totals, e.by)})
 	case e.mostlyUnusable():

@@ -29,6 +29,8 @@ type RolloutResult struct {
 	NoData bool
 	// ExposureMismatch reports that the users exposed at the current weight are not split as configured. Verdict is then Undecided.
 	ExposureMismatch bool
+	// OnlyFromPages reports that all events were ignored because of their sender. Verdict is then Undecided.
+	OnlyFromPages bool
 
 	measuredVerdict Verdict // if zero events are a measurement
 	measuredSummary string
@@ -168,6 +170,10 @@ func describeMissingUsers(test sequential.Test, totals sequential.Stratum, weigh
 
 // applyGaps withdraws the verdict of a metric that is not ready. Missing events are reported only once there are enough users.
 func (rr *RolloutResult) applyGaps(r *model.Rollout, gaps []evidenceGap) {
+	if i := slices.IndexFunc(gaps, func(gap evidenceGap) bool { return gap.kind == gapOnlyFromPages }); i >= 0 {
+		rr.OnlyFromPages, rr.Verdict, rr.Summary = true, Undecided, gaps[i].text // whatever noData specifies, which visitors could trigger
+		return
+	}
 	if i := slices.IndexFunc(gaps, func(gap evidenceGap) bool { return gap.kind == gapReturningUsers }); i >= 0 {
 		rr.Verdict, rr.Summary = Undecided, rr.Summary+"; "+gaps[i].text // the wait is bounded and expected, so it is not missing data
 	}

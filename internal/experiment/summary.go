@@ -147,7 +147,9 @@ func (r *Results) notes(x *model.Experiment) (out []string) {
 		if m.Problem != "" {
 			out = append(out, name+": "+m.Problem)
 		}
-		if m.Problem == "" && withoutEvents(&m) {
+		if o := outcomesOf(x.Intake, i); isOnlyFromPages(&m, o) {
+			out = append(out, name+": "+onlyFromPagesText(&m, o))
+		} else if m.Problem == "" && withoutEvents(&m) {
 			out = append(out, name+": "+missingEventText(&m, x.SplitBy))
 		}
 		if m.Metric.PerUser() && onlyUnusable(x.Intake, i) {

@@ -191,4 +191,6 @@ const (
 	ProtectedLaunches = 13 // by default, rollouts and experiments need approval in a protected environment
 	AutoApply         = 13 // a request can be marked so that its last approval schedules it for that moment
 	PipelineAuthors   = 13 // the user who triggered a pipeline counts as an author of its requests
+
+	ServerEvents = 13 // by default, a flag that pages cannot read is measured by the events of servers alone
 )

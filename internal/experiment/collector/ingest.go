@@ -23,6 +23,7 @@ type Events struct {
 	Outcomes  []Outcome
 
 	FromClient bool // the batch was sent with a client token, which is public
+	FromAnyone bool // the batch came through an edge without authentication, which cannot tell pages from servers
 }
 
 // Exposure records that a user was served a variant.
@@ -107,7 +108,8 @@ func (c *Collector) Ingest(scope model.Scope, events Events) ([]Finding, error) 
 		c.count(Overloaded, len(events.Exposures)+len(events.Outcomes))
 		return nil, ErrBusy
 	}
-	t := ingestion{c: c, scope: scope, now: c.cfg.Now(), running: c.currentSubjects(), fromClient: events.FromClient}
+	t := ingestion{c: c, scope: scope, now: c.cfg.Now(), running: c.currentSubjects()}
+	t.fromClient, t.fromAnyone = events.FromClient, events.FromAnyone
 	if !events.SentAt.IsZero() {
 		t.correction, t.deduplicated = t.now.Sub(events.SentAt), true
 	}
@@ -149,6 +151,7 @@ type ingestion struct {
 
 	deduplicated bool // the batch has a send time, as every batch of an SDK has
 	fromClient   bool
+	fromAnyone   bool
 }
 
 // addFinding adds events to a result. Only the first detail of each result is kept.
@@ -262,9 +265,12 @@ func (in *ingestion) addOutcome(o *Outcome) {
 	found := false
 	for _, s := range in.running.byScope[in.scope] {
 		for i := range s.metrics {
-			if m := &s.metrics[i].Metric; in.counts(m, o) {
+			switch m := &s.metrics[i]; {
+			case in.counts(m, o):
 				found = true
-				in.addOutcomeForMetric(s, i, m, o, at)
+				in.addOutcomeForMetric(s, i, &m.Metric, o, at)
+			case in.mayDependOn(m, o):
+				increment(&in.intake.fromPages, subjectMetric{s, i})
 			}
 		}
 	}
@@ -339,7 +345,7 @@ func (in *ingestion) classifyUnusedOutcome(o *Outcome, at time.Time) {
 	if env, ok := in.c.cfg.Store.State().Environment(in.scope.Tenant, in.scope.Environment); ok {
 		known := o.Event == rolloutrule.PageErrorsEvent
 		for _, m := range env.Metrics() {
-			if in.counts(m, o) {
+			if in.counts(&model.MetricOutcomes{Metric: *m}, o) {
 				if known = true; in.now.Sub(at) <= timing(m).OpenFor() {
 					in.accept(m, o)
 				}

@@ -114,6 +114,7 @@ type batchIntake struct {
 	rejected       map[subjectResult]int64
 	rejectedFor    map[metricResult]int64
 	belowThreshold map[subjectMetric]int64
+	fromPages      map[subjectMetric]int64
 	unknown        map[string]int64 // by event name; they concern every subject of the environment
 }
 
@@ -153,7 +154,7 @@ func (in *ingestion) rejectFor(s *subject, metric int, r Result) {
 func (in *ingestion) rejectOutcome(o *Outcome, r Result) {
 	for _, s := range in.running.byScope[in.scope] {
 		for i := range s.metrics {
-			if in.counts(&s.metrics[i].Metric, o) {
+			if in.counts(&s.metrics[i], o) {
 				in.rejectFor(s, i, r)
 			}
 		}
@@ -163,7 +164,7 @@ func (in *ingestion) rejectOutcome(o *Outcome, r Result) {
 // storeIntake adds the counts of the batch to those of its subjects.
 func (in *ingestion) storeIntake() {
 	b := &in.intake
-	if len(b.rejected)+len(b.rejectedFor)+len(b.belowThreshold)+len(b.unknown) == 0 {
+	if len(b.rejected)+len(b.rejectedFor)+len(b.belowThreshold)+len(b.fromPages)+len(b.unknown) == 0 {
 		return
 	}
 	in.c.mu.Lock()
@@ -176,6 +177,9 @@ func (in *ingestion) storeIntake() {
 	}
 	for key, n := range b.belowThreshold {
 		key.subject.intake.outcomes[key.metric].BelowThreshold += n
+	}
+	for key, n := range b.fromPages {
+		key.subject.intake.outcomes[key.metric].FromPages += n
 	}
 	for _, s := range in.running.byScope[in.scope] {
 		if !in.concerns(s) {

@@ -47,6 +47,9 @@ func (er EventRecorder) Record(
 	}
 	view := caller.View()
 	r.FromClient = r.GetFromClient() || view.Client // an edge forwards the batch with its own token
+	if caller.Token == nil {
+		r.FromAnyone = false // without authentication, this server trusts every sender
+	}
 	if !view.Client && view.Filter == nil {
 		return er.Events.Record(ctx, scope, r)
 	}

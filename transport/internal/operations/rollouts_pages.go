@@ -128,3 +128,8 @@ func (t pageTraffic) estimateDuration(r *model.Rollout) (total time.Duration, is
 	}
 	return total, isSmall
 }
+
+func isClientVisible(env *fsm.Environment, key string) bool {
+	flag, _, ok := env.Snapshot().Flag(key)
+	return ok && flag.ClientVisible()
+}

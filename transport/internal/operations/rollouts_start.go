@@ -231,7 +231,6 @@ func (rollouts Rollouts) startResponse(
 	}
 	if planned != nil && c.Plan != nil {
 		out.Warnings = append(out.Warnings, warnings.OfLateRollbacks(env, c.Plan)...)
-		out.Warnings = append(out.Warnings, rollouts.warnOfPublicEvents(env, planned)...)
 		rollouts.addOverview(ctx, env, c, planned, out)
 	}
 	if receipt.GetDryRun() && receipt.GetChanged() {

@@ -255,7 +255,7 @@ export const isSameOutcome = (stored: MetricJson, wanted: MetricJson) =>
   stored.kind === wanted.kind &&
   stored.event === wanted.event &&
   stored.good === wanted.good &&
-  (stored.from === "servers") === (wanted.from === "servers") &&
+  (stored.from ?? "") === (wanted.from ?? "") &&
   !stored.margin &&
   !stored.grace &&
   parseSeconds(stored.window ?? "") === parseSeconds(wanted.window ?? "");
@@ -265,6 +265,7 @@ export const canGuardRollout = (m: MetricJson): boolean => (m.kind === "rate" ||
 
 /** The options of an event metric's `from`. */
 export const eventSenders: [string, string][] = [
+  ["", "Servers; pages too if the flag is client-visible"],
   ["servers", "Servers only"],
-  ["", "Pages too, and so any visitor"],
+  ["any", "Pages too, and so any visitor"],
 ];

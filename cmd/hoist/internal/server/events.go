@@ -87,7 +87,7 @@ func (e *events) Record(_ context.Context, scope model.Scope, r *hoistv1.RecordE
 	if len(r.GetExposures())+len(r.GetOutcomes()) == 0 {
 		return &hoistv1.RecordEventsResponse{DeclaredAttributes: declaredAttributes(e.store.State(), scope)}, nil
 	}
-	batch := collector.Events{SentAt: timeOf(r.GetSentAt()), FromClient: r.GetFromClient()}
+	batch := collector.Events{SentAt: timeOf(r.GetSentAt()), FromClient: r.GetFromClient(), FromAnyone: r.GetFromAnyone()}
 	for _, x := range r.GetExposures() {
 		batch.Exposures = append(batch.Exposures, collector.Exposure{
 			Flag:       x.GetFlag(),

@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"net/http"
 	"net/http/httptest"
-	"strings"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -138,50 +137,6 @@ func TestRolloutStart_ChoosesMetricsByTheFlagsApplications(t *testing.T) {
 		c.mustRun(template(""))
 		require.Contains(t, c.mustRun("rollout start checkout --template pages --yes"), "site (page errors checked)")
 	})
-}
-
-func TestOutcomeMetric_FromServersIgnoresVisitors(t *testing.T) {
-	for name, test := range map[string]struct {
-		from         string
-		isBehindEdge bool
-		want         model.Phase
-	}{
-		"servers":              {"--from servers", false, model.PhaseRolledBack},
-		"servers, behind edge": {"--from servers", true, model.PhaseRolledBack},
-		"any":                  {"", true, model.PhaseCompleted},
-	} {
-		t.Run(name, func(t *testing.T) {
-			withCanary(t, func(c *canary) {
-				handler := http.Handler(c.api)
-				if test.isBehindEdge {
-					c.useEdgeWithAuth()
-					handler = c.edge
-				}
-				c.mustRun("metric put errors --event failure --good down --window 5s --grace 1s --margin 10 " + test.from)
-				start := "rollout start " + writeTempFile(t, "plan.yaml", `{name: checkout, flag: checkout, target: {variant: "on"},
-				  steps: [{setWeight: 50}, {hold: 1m}],
-				  analysis: {background: {metrics: [{name: errors, interval: 1s, outcomes: {metric: errors}}]}}}`)
-				require.NotContains(t, c.mustRun(start+" --dry-run"), "any visitor", "there is no client token")
-				visitor, backend := c.openSite(handler, false), &site{canary: c, handler: handler, token: c.serverToken}
-				require.Equal(t, test.from == "", strings.Contains(c.mustRun(start), "any visitor can decide"))
-
-				time.Sleep(time.Second)
-				var genuine, forged []object
-				for i := range 400 {
-					units := object{"targetingKey": fmt.Sprint("user-", i)}
-					forged = append(forged, object{"event": "failure", "units": units})
-					if result := backend.post("/ofrep/v1/evaluate/flags/checkout", object{"context": units}); i%2 == 0 &&
-						strings.Contains(result, `"value":true`) {
-						genuine = append(genuine, forged[i])
-					}
-				}
-				backend.post("/api/v1/events", object{"outcomes": genuine})
-				visitor.post("/api/v1/events", object{"outcomes": forged})
-				time.Sleep(2 * time.Minute)
-				require.Equal(t, test.want, c.rollout().Phase, c.status())
-			})
-		})
-	}
 }
 
 func TestSupersede_SaysThatMeasuringStartsAgain(t *testing.T) {

@@ -31,7 +31,9 @@ type RecordEventsRequest struct {
 	Exposures []*ExposureEvent       `protobuf:"bytes,3,rep,name=exposures,proto3" json:"exposures,omitempty"`
 	Outcomes  []*OutcomeEvent        `protobuf:"bytes,4,rep,name=outcomes,proto3" json:"outcomes,omitempty"`
 	// The batch was sent with a client token. The server or edge that receives it sets this field, so that it survives forwarding.
-	FromClient    bool `protobuf:"varint,110,opt,name=from_client,json=fromClient,proto3" json:"from_client,omitempty"`
+	FromClient bool `protobuf:"varint,110,opt,name=from_client,json=fromClient,proto3" json:"from_client,omitempty"`
+	// The batch came through an edge without authentication, so a page may have sent it. That edge sets this field.
+	FromAnyone    bool `protobuf:"varint,130,opt,name=from_anyone,json=fromAnyone,proto3" json:"from_anyone,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -97,6 +99,13 @@ func (x *RecordEventsRequest) GetOutcomes() []*OutcomeEvent {
 func (x *RecordEventsRequest) GetFromClient() bool {
 	if x != nil {
 		return x.FromClient
+	}
+	return false
+}
+
+func (x *RecordEventsRequest) GetFromAnyone() bool {
+	if x != nil {
+		return x.FromAnyone
 	}
 	return false
 }
@@ -455,14 +464,16 @@ var File_hoist_v1_event_proto protoreflect.FileDescriptor
 
 const file_hoist_v1_event_proto_rawDesc = "" +
 	"\n" +
-	"\x14hoist/v1/event.proto\x12\bhoist.v1\x1a\x1fgoogle/protobuf/timestamp.proto\"\xf8\x01\n" +
+	"\x14hoist/v1/event.proto\x12\bhoist.v1\x1a\x1fgoogle/protobuf/timestamp.proto\"\x9a\x02\n" +
 	"\x13RecordEventsRequest\x12 \n" +
 	"\venvironment\x18\x01 \x01(\tR\venvironment\x123\n" +
 	"\asent_at\x18\x02 \x01(\v2\x1a.google.protobuf.TimestampR\x06sentAt\x125\n" +
 	"\texposures\x18\x03 \x03(\v2\x17.hoist.v1.ExposureEventR\texposures\x122\n" +
 	"\boutcomes\x18\x04 \x03(\v2\x16.hoist.v1.OutcomeEventR\boutcomes\x12\x1f\n" +
 	"\vfrom_client\x18n \x01(\bR\n" +
-	"fromClient\"\xfb\x02\n" +
+	"fromClient\x12 \n" +
+	"\vfrom_anyone\x18\x82\x01 \x01(\bR\n" +
+	"fromAnyone\"\xfb\x02\n" +
 	"\rExposureEvent\x12\x12\n" +
 	"\x04flag\x18\x01 \x01(\tR\x04flag\x12\x18\n" +
 	"\avariant\x18\x02 \x01(\tR\avariant\x12\x14\n" +

@@ -41,7 +41,7 @@ export function editMetric(env: string, known: MetricJson[], old: MetricJson | u
     good: old?.good ?? "up",
     window: old?.window || "24h",
     grace: old?.grace ?? "",
-    from: old?.from === "servers" ? "servers" : "",
+    from: old?.from ?? "",
     margin: String(old?.margin ?? ""),
   });
   const put = (name: keyof typeof fields.value) => (e: { currentTarget: { value: string } }) =>

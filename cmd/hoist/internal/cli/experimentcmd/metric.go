@@ -48,7 +48,7 @@ Experiments that have started keep the definition that they started with. The ki
 With --denominator, a mean or count is a ratio metric: it is divided by the number of those events instead of the number of users.
 
 A rate can also come from two Prometheus counters. They count requests instead of users, and the results are labelled accordingly.`,
-		Example: `  hoist metric put sales --event purchase --from servers
+		Example: `  hoist metric put sales --event purchase
   hoist metric put revenue --event purchase --kind mean --window 7d
   hoist metric put order-value --event purchase --kind mean --denominator purchase --cap 500
   hoist metric put slow --event answer --kind quantile --threshold 0.3 --good down --margin 0.5
@@ -65,7 +65,8 @@ A rate can also come from two Prometheus counters. They count requests instead o
 	f.Float64Var(&m.Cap, "cap", 0, "for a mean or count: the largest value that one user contributes; for a ratio, per denominator event")
 	f.StringVar(&m.Denominator, "denominator", "",
 		"for a mean or count: divide by the number of events with this name, as in revenue per order")
-	f.StringVar(&m.From, "from", "", "whose events count: servers, or any, which includes the public tokens of pages (default any)")
+	f.StringVar(&m.From, "from", "",
+		"whose events count: servers, or any, which includes pages (default: any for a client-visible flag, otherwise servers)")
 	f.StringVar(&m.Name, "name", "", "display name")
 	f.StringVar(&counters.Address, "prometheus", "", "address of a Prometheus server to query, instead of --event")
 	f.StringVar(&counters.Source, "source", "", "name of a Prometheus server in the servers' metrics_file, instead of --prometheus")

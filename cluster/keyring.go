@@ -32,10 +32,12 @@ const keyringFile = "keyring.json"
 //	remove    the old key is no longer accepted
 type keyring struct {
 	node   *Node
-	gossip *memberlist.Keyring // nil without encryption
-	peers  *peer.Keys          // nil without encryption
+	gossip *memberlist.Keyring // empty without encryption
+	peers  *peer.Keys          // empty without encryption
 
 	wasAlone bool // the stored data is that of a cluster of only this server; set before open
+
+	adoption keyAdoption
 
 	mu      sync.Mutex
 	saved   savedKeys
@@ -58,7 +60,12 @@ func KeyID(key []byte) string {
 // all servers and gave them a new key. A removed key is not reinstated by a stale configuration file.
 func (k *keyring) open() error {
 	configured, err := k.configuredKey()
+	if err != nil {
+		return err
+	}
 	if len(configured) == 0 {
+		k.gossip = &memberlist.Keyring{}
+		k.peers, err = peer.NewKeys(nil)
 		return err
 	}
 	k.saved = savedKeys{Keys: []string{hex.EncodeToString(configured)}}
@@ -140,7 +147,7 @@ type ServerKeys struct {
 func (k *keyring) execute(o keyRequest) ServerKeys {
 	k.mu.Lock()
 	defer k.mu.Unlock()
-	if k.peers == nil {
+	if k.peers.IsEmpty() {
 		return ServerKeys{Error: "it has no gossip key"}
 	}
 	next := savedKeys{Keys: slices.Clone(k.saved.Keys), Removed: slices.Clone(k.saved.Removed)}
@@ -191,6 +198,11 @@ func (k *keyring) replaceKeys(next savedKeys) error {
 	if err := k.node.stores.Files.WriteFile(keyringFile, data); err != nil {
 		return fmt.Errorf("write %s: %w", keyringFile, err)
 	}
+	return k.activate(next)
+}
+
+// activate makes gossip and new connections use the keys. The caller holds mu.
+func (k *keyring) activate(next savedKeys) error {
 	keys, err := next.decode()
 	if err != nil {
 		return err
@@ -231,7 +243,7 @@ func (n *Node) Keyring(ctx context.Context, verb, key string) ([]ServerKeys, err
 	reject := func(format string, args ...any) error {
 		return &model.Error{Kind: model.KindIllegal, Op: "keyring." + verb, Detail: fmt.Sprintf(format, args...)}
 	}
-	if n.keyring.peers == nil || n.network == nil {
+	if n.keyring.peers.IsEmpty() || n.network == nil {
 		return nil, reject("this server has no gossip key: stop all servers and start them with one (gossip_key_file)")
 	}
 	all := n.keyring.broadcast(ctx, keyRequest{Verb: KeyList})

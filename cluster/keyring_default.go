@@ -15,8 +15,8 @@ const DefaultKeyFile = "gossip.key"
 
 // configuredKey returns Config.GossipKey, or else the default key, or nil to run without a key.
 //
-// Only a new server and the only server of a cluster adopt a default key. A member of a cluster without a key stays without one, because
-// the others may lack the key or run a release that ignores it, and it would lose contact with them.
+// Only a new server and the only server of a cluster start with a default key. A member of a cluster without a key would lose contact
+// with the others, so it leaves that to [keyring.adoptDefaultKey].
 func (k *keyring) configuredKey() ([]byte, error) {
 	n := k.node
 	if len(n.cfg.GossipKey) > 0 || n.cfg.DefaultKey == nil || n.cfg.Insecure {
@@ -29,8 +29,8 @@ func (k *keyring) configuredKey() ([]byte, error) {
 	if stored != nil {
 		key, err := hex.DecodeString(strings.TrimSpace(string(stored)))
 		if err != nil || len(key) != 32 {
-			return nil, fmt.Errorf("%s in the data directory is damaged: replace it with that of another server, or delete it if there "+
-				"is no other", DefaultKeyFile)
+			return nil, fmt.Errorf("%s in the data directory is damaged: copy it from another server, or delete it if this "+
+				"is the only server", DefaultKeyFile)
 		}
 		return key, nil
 	}
@@ -39,10 +39,11 @@ func (k *keyring) configuredKey() ([]byte, error) {
 		return nil, fmt.Errorf("inspect the log: %w", err)
 	}
 	if (hasData || n.joining.rejoining) && !k.wasAlone {
+		k.adoption.isPending = true
 		return nil, nil
 	}
 	key := n.cfg.DefaultKey()
-	if err := n.stores.Files.WriteFile(DefaultKeyFile, []byte(hex.EncodeToString(key)+"\n")); err != nil {
+	if err := k.storeDefaultKey(key); err != nil {
 		if !hasData {
 			return nil, fmt.Errorf("write %s: %w", DefaultKeyFile, err)
 		}
@@ -52,5 +53,9 @@ func (k *keyring) configuredKey() ([]byte, error) {
 	return key, nil
 }
 
+func (k *keyring) storeDefaultKey(key []byte) error {
+	return k.node.stores.Files.WriteFile(DefaultKeyFile, []byte(hex.EncodeToString(key)+"\n"))
+}
+
 // isKeyless reports whether any process that can reach the ports can join the cluster.
-func (n *Node) isKeyless() bool { return !n.cfg.standalone() && n.keyring.peers == nil }
+func (n *Node) isKeyless() bool { return !n.cfg.standalone() && n.keyring.peers.IsEmpty() }

@@ -71,6 +71,8 @@ type peerState struct {
 	TimeOffset  int64 `json:"time_offset,omitempty"`  // Node.TimeOffset in milliseconds
 
 	Quota quota.Quota `json:"quota,omitzero"` // its own, not the smallest of the cluster
+
+	OfferedKey string `json:"offered_key,omitempty"` // see keyAdoption.offeredID
 }
 
 // localState returns this server's response to a status poll.
@@ -96,7 +98,7 @@ func (m *peerMonitor) localState() peerState {
 		Archiving: m.node.archives.catchingUp(state.Epoch()),
 		Queries:   true, Precomputes: true, Election: m.node.failover.localState(),
 		Links: m.node.links.localState(), AppendsFail: m.node.AppendError() != nil, TimeOffset: offset.Milliseconds(),
-		Quota: m.node.quota.own(),
+		Quota: m.node.quota.own(), OfferedKey: m.node.keyring.adoption.offeredID(),
 	}
 }
 
@@ -190,6 +192,9 @@ func (m *peerMonitor) watch() {
 		m.node.metrics.offset.Set(m.clockCorrection().Seconds())
 		m.node.gossip.publishMeta()
 		m.node.keyring.reconnectAfterRemoval()
+		if err := m.node.keyring.adoptDefaultKey(); err != nil {
+			m.node.log.Error("cannot adopt the default gossip key", "error", err)
+		}
 		select {
 		case <-tick.C:
 		case <-m.node.ctx.Done():

@@ -16,12 +16,12 @@ import (
 )
 
 // Keys holds the TLS identities derived from the shared gossip keys. During a key rotation there are several: the server presents the first
-// and accepts all of them. It is safe for concurrent use.
+// and accepts all of them. Without a key, connections are not encrypted. It is safe for concurrent use.
 type Keys struct {
-	identities atomic.Pointer[[]tls.Certificate] // never empty, and replaced as a whole
+	identities atomic.Pointer[[]tls.Certificate] // replaced as a whole; never becomes empty again
 }
 
-// NewKeys derives an identity from each key. At least one key is required.
+// NewKeys derives an identity from each key.
 func NewKeys(keys [][]byte) (*Keys, error) {
 	k := &Keys{}
 	return k, k.Set(keys)
@@ -39,6 +39,32 @@ func (k *Keys) Set(keys [][]byte) error {
 	}
 	k.identities.Store(&identities)
 	return nil
+}
+
+// IsEmpty reports whether there is no key. k may be nil.
+func (k *Keys) IsEmpty() bool { return k == nil || len(*k.identities.Load()) == 0 }
+
+// AreHeldAt reports whether the server at an address encrypts with one of the keys.
+func (k *Keys) AreHeldAt(address string, timeout time.Duration) bool {
+	conn, err := dialTLS(address, timeout, k.config())
+	if err == nil {
+		_ = conn.Close() // the handshake was the only purpose
+	}
+	return err == nil
+}
+
+// keyedListener requires TLS of the connections that it accepts while there is a key.
+type keyedListener struct {
+	net.Listener
+	keys *Keys
+}
+
+func (l keyedListener) Accept() (net.Conn, error) {
+	conn, err := l.Listener.Accept()
+	if err != nil || l.keys.IsEmpty() {
+		return conn, err
+	}
+	return tls.Server(conn, l.keys.config()), nil
 }
 
 // deriveIdentity derives the Ed25519 identity that all servers with the key share. This needs no CA, and the certificate never expires.
@@ -59,8 +85,11 @@ func deriveIdentity(key []byte) (tls.Certificate, error) {
 // primary returns the identity that this server presents.
 func (k *Keys) primary() *tls.Certificate { return &(*k.identities.Load())[0] }
 
-// config returns a mutual TLS 1.3 configuration in which each side proves that it holds a shared key.
+// config returns a mutual TLS 1.3 configuration in which each side proves that it holds a shared key, or nil if there is no key.
 func (k *Keys) config() *tls.Config {
+	if k.IsEmpty() {
+		return nil
+	}
 	return &tls.Config{
 		MinVersion:             tls.VersionTLS13,
 		GetCertificate:         func(*tls.ClientHelloInfo) (*tls.Certificate, error) { return k.primary(), nil },

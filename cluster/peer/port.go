@@ -9,7 +9,6 @@ package peer
 
 import (
 	"context"
-	"crypto/tls"
 	"errors"
 	"fmt"
 	"log/slog"
@@ -72,22 +71,15 @@ func NewPort(ctx context.Context, cfg Config) *Port {
 	return p
 }
 
-// Listen opens a listener and returns it with the matching dial function. If keys is not nil, connections use TLS and only servers with one
-// of the keys can connect.
+// Listen opens a listener and returns it with the matching dial function. Once keys is not empty, new connections use TLS and only servers
+// with one of the keys can connect.
 func Listen(address string, keys *Keys, redirects Redirects) (net.Listener, func(string, time.Duration) (net.Conn, error), error) {
-	var config *tls.Config
-	if keys != nil {
-		config = keys.config()
-	}
 	listener, err := net.Listen("tcp", address)
 	if err != nil {
 		return nil, nil, fmt.Errorf("cannot listen on the peer address %s: %w; choose another one with --peer", address, err)
 	}
-	if config != nil {
-		listener = tls.NewListener(listener, config)
-	}
-	return listener, func(address string, timeout time.Duration) (net.Conn, error) {
-		return dialTLS(redirects.Of(address), timeout, config)
+	return keyedListener{listener, keys}, func(address string, timeout time.Duration) (net.Conn, error) {
+		return dialTLS(redirects.Of(address), timeout, keys.config())
 	}, nil
 }
 

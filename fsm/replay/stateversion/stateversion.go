@@ -193,4 +193,6 @@ const (
 	PipelineAuthors   = 13 // the user who triggered a pipeline counts as an author of its requests
 
 	ServerEvents = 13 // by default, a flag that pages cannot read is measured by the events of servers alone
+
+	DefaultGossipKey = 13 // the servers of a cluster without a gossip key adopt their default key; apply does not depend on it
 )

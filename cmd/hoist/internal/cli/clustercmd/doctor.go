@@ -146,7 +146,8 @@ func diagnose(ctx context.Context, n *remote.Node) ([]cluster.Finding, error) {
 	e.checkRecentRestore(s, time.Now())
 	e.checkTokenExpiry(s, time.Now())
 	if s.GetInsecure() {
-		e.add(cluster.SeverityWarning, "stop all servers, and start them with the same --gossip-key-file",
+		e.add(cluster.SeverityWarning, "stop all servers, and start them with the same --gossip-key-file; on one machine, servers without "+
+			"--insecure that have the same ~/.config/hoist/gossip.key adopt that key once the upgrade is complete",
 			"traffic between servers is not encrypted, and any host that reaches their ports can join")
 	}
 	if sampled := s.GetSampledExperiments(); sampled > 0 {

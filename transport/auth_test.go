@@ -155,7 +155,11 @@ func TestTokenService_Bootstrap(t *testing.T) {
 
 	own, err := client.OpenServices(client.ServicesConfig{Address: web.URL, Token: first.GetSecret()})
 	require.NoError(t, err)
-	_, err = own.Tokens.Revoke(t.Context(), &hoistv1.RevokeTokenRequest{Id: first.GetToken().GetId()})
+	revoke := &hoistv1.RevokeTokenRequest{Id: first.GetToken().GetId()}
+	_, err = own.Tokens.Revoke(t.Context(), revoke)
+	require.Equal(t, "unconfirmed", client.Info(err).GetDetail().GetCode(), "it is the last admin token")
+	revoke.Write = &hoistv1.WriteOptions{Confirmed: true}
+	_, err = own.Tokens.Revoke(t.Context(), revoke)
 	require.NoError(t, err)
 	_, err = own.Tokens.List(t.Context(), &hoistv1.ListTokensRequest{})
 	require.Equal(t, connect.CodeUnauthenticated, connect.CodeOf(err))

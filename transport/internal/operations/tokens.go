@@ -106,6 +106,7 @@ func (tokens Tokens) Revoke(ctx context.Context, req Request, r *hoistv1.RevokeT
 	if t, ok := tokens.store.State().Token(r.GetId()); ok {
 		out.Token = tokenAfter(t, receipt)
 		if req.Caller.IsOperator() || tokens.auth.NoAuth { // an application that revokes its own token may not list clients
+			addWarnings(receipt, warnings.OfLastAdmin(tokens.store.State(), t.ID, req.Caller.Actor)...) // only a dry run leaves it valid
 			addWarnings(receipt, tokens.checker.OfRevocation(ctx, tokens.store.State(), t)...)
 			addWarnings(receipt, warnings.OfCreatedTokens(tokens.store.State(), t, req.Caller.Actor, time.Now())...)
 		}

@@ -88,8 +88,11 @@ func failedGuardrails(env *fsm.Environment, ship fsm.TransitionExperiment) (fail
 	return failed
 }
 
-// risksToConfirm describes the flags in use that a command removes, and the kills that it weakens.
+// risksToConfirm describes the flags in use that a command removes, the kills that it weakens, and the last admin token that it revokes.
 func (wr *writer) risksToConfirm(ctx context.Context, w *checkedWrite, p fsm.Proposal, cmd, shaped fsm.Command) (risks problem.List) {
+	if revoke, ok := cmd.(fsm.RevokeToken); ok {
+		return warnings.OfLastAdmin(wr.store.State(), revoke.ID, w.Caller.Actor)
+	}
 	env, ok := w.EnvironmentBefore() // a kill or a disable has none
 	if !ok {
 		return nil

@@ -63,6 +63,7 @@ const (
 	Reassigned    Code = "reassigned"     // a renamed flag or a superseding rollout selects other users
 	ReusedKey     Code = "reused-key"     // a new flag has the key of a recently deleted flag
 	CreatedTokens Code = "created-tokens" // the tokens that a revoked token has created stay valid
+	LastAdmin     Code = "last-admin"     // the revoked token is the last one of an admin
 	MoreFindings  Code = "more-findings"
 	NoDifference  Code = phrase.CodeNoDifference // a flag's targets and rules serve what its default serves
 	ServesNobody  Code = phrase.CodeServesNobody // an enabled flag serves its off variant to all users

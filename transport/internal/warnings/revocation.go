@@ -32,6 +32,23 @@ func (checker *Checker) OfRevocation(ctx context.Context, state *fsm.State, t *f
 	return warnings.Limit(maxFlagWarnings, "%d more clients use this token")
 }
 
+// OfLastAdmin describes what follows if the token is the last valid one of an admin of the cluster or of its tenant.
+func OfLastAdmin(state *fsm.State, id string, caller model.Actor) problem.List {
+	t, ok := state.Token(id)
+	if !ok || caller.Token == "" { // without authentication, every caller is an admin
+		return nil
+	}
+	switch ofCluster, ofTenant := state.IncludesLastAdmin(t.Tenant, []*fsm.Token{t}, caller); {
+	case ofCluster:
+		return problem.List{problem.New(problem.LastAdmin, "this is the last admin token of the cluster: after its revocation, "+
+			"a new one needs a server's files, with hoist token recover on that machine")}
+	case ofTenant:
+		return problem.List{problem.New(problem.LastAdmin, "this is the last admin token of tenant %s: after its revocation, "+
+			"only an admin of the cluster can create a new one", t.Tenant)}
+	}
+	return nil
+}
+
 // OfCreatedTokens lists the valid tokens that a revoked token has created, with a command that revokes those of operators. The command
 // spares the caller's own token. They are not revoked with it, because the routine revocation of the first token would lock everyone out.
 func OfCreatedTokens(state *fsm.State, revoked *fsm.Token, caller model.Actor, now time.Time) problem.List {

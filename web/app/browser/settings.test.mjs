@@ -340,6 +340,26 @@ test("triggers: the shown URL kills the flag until the trigger is revoked", asyn
   assert.equal(await fireTrigger(), 401);
 });
 
+test("tokens: revoking the last admin token states what follows, and needs its name", async (t) => {
+  const own = await startDevServer({ flags: [] });
+  t.after(() => own.stop());
+  const { token } = await own.call("TokenService/Self", {});
+  for (const other of (await own.call("TokenService/List", {})).tokens.filter(({ id, role }) => role === "admin" && id !== token.id)) {
+    await own.call("TokenService/Revoke", { id: other.id });
+  }
+  const tab = await newPage(browser);
+  t.after(() => tab.context().close());
+  await signIn(tab, own.url, own.admin);
+  await tab.evaluate(`history.pushState(null, "", "?env=dev&at=settings&section=members"); dispatchEvent(new PopStateEvent("popstate"))`);
+  await tab.getByRole("button", { name: `Revoke token ${token.name} of` }).click();
+  await clickButton("Revoke", tab.getByRole("dialog"));
+  const confirmation = tab.getByRole("dialog").filter({ hasText: "hoist token recover" });
+  await confirmation.getByRole("textbox").fill(token.name);
+  await own.call("TokenService/Self", {});
+  await Promise.all([tab.waitForResponse((r) => r.url().endsWith("/Revoke") && r.ok()), clickButton("Revoke", confirmation)]);
+  await assert.rejects(own.call("TokenService/Self", {}));
+});
+
 // It deletes production, so it comes last.
 test("environments: a clone into a protected environment is proposed", async () => {
   await hoist.call("EnvironmentService/SetPolicy", { environment: "staging", policy: { allowFrom: ["dev"] }, fields: ["allowFrom"] });

@@ -157,7 +157,12 @@ func TestServer_GeneratesItsSecrets(t *testing.T) {
 	hoisttest.Setenv(t, "HOIST_TOKEN", first)
 	require.NotContains(t, mustRun(t, "cluster", "status"), "not encrypted")
 
-	mustRun(t, "token", "revoke", strings.Split(first, "_")[2], "--reason", "leaked")
+	second := mustRun(t, "token", "create", "--kind", "admin", "--role", "admin", "--everywhere", "--owner", "bob")
+	mustRun(t, "token", "revoke", strings.Split(second, "_")[2])
+	revoke := []string{"token", "revoke", strings.Split(first, "_")[2], "--reason", "leaked"}
+	mustFail(t, failure.ExitConflict, "last admin token of the cluster: after its revocation, a new one needs a server's files", revoke...)
+	require.Contains(t, runHoist(t, append(revoke, "--dry-run")...).Stderr, "last admin token of the cluster")
+	mustRun(t, append(revoke, "--yes")...)
 	mustFail(t, failure.ExitConflict, "hoist token recover", "token", "bootstrap")
 	hoisttest.Setenv(t, "HOIST_TOKEN", strings.TrimSpace(mustRun(t, "token", "recover", "--owner", "ann")))
 	mustRun(t, "tenant", "create", "acme")

@@ -1,12 +1,13 @@
 // What members, keys and triggers share, because all of them are tokens: common fields, creation and revocation.
 import type { ComponentChildren } from "preact";
-import { api } from "../api";
+import { api, isUnconfirmed } from "../api";
 import type { CreateTokenRequestJson, TokenJson } from "../api/hoist/v1/token_pb";
 import { ActionButton } from "../parts/act";
 import { CheckField, CheckList, TermsField } from "../parts/choices";
 import { CopyButton } from "../parts/copy";
-import { openDialog } from "../parts/dialog";
+import { causeText, openDialog } from "../parts/dialog";
 import { TextField } from "../parts/fields";
+import { asSentence } from "../problems";
 import { self } from "../store";
 import { numberIn } from "../values";
 import { write } from "../write";
@@ -162,16 +163,30 @@ export async function createToken(
 
 function revoke(token: TokenJson, name: string): void {
   const own = token.id === self.value?.token?.id ? "You are signed in with this token, and will be signed out. " : "";
+  const send = async (reason: string, confirmed: boolean): Promise<void> => {
+    await write("TokenService/Revoke", { id: token.id, reason, write: { confirmed } });
+    settingsChanged(`Revoked: ${name}`);
+  };
   openDialog({
     title: `Revoke ${name}?`,
     text: `${own}Requests with this token are rejected within seconds. This cannot be undone.`,
     field: { label: "Reason" },
     action: "Revoke",
     danger: true,
-    act: async (reason) => {
-      await write("TokenService/Revoke", { id: token.id, reason });
-      settingsChanged(`Revoked: ${name}`);
-    },
+    act: (reason) =>
+      send(reason, false).catch((e: unknown) => {
+        if (!isUnconfirmed(e)) {
+          throw e;
+        }
+        openDialog({
+          title: "Revoke the last admin token?",
+          text: asSentence(e.detail?.message ?? causeText(e)),
+          confirm: tokenName(token),
+          action: "Revoke",
+          danger: true,
+          act: () => send(reason, true),
+        });
+      }),
   });
 }
 

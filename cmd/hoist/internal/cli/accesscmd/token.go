@@ -333,7 +333,7 @@ as rejected, and --wait-for clients fails. If the callers are not yours, repeat 
 	c.Flags().StringVar(&reason, "reason", "", "reason, recorded with the token and in the audit log")
 	c.Flags().BoolVar(&dismissClients, "dismiss-clients", false,
 		"stop listing the token's callers as clients, so that they cannot fail waits")
-	c, w = a.ChangingAnywhere(c, fsm.RevokeToken{})
+	c, w = a.ChangingAnywhere(command.Confirming(c, "revoking the last admin token"), fsm.RevokeToken{})
 	return c
 }
 

@@ -58,6 +58,7 @@ var (
 		"internal/system/atomicfile",
 		"internal/system/backoff",
 		"internal/format/sdkfile",
+		"internal/format/serveraddr",
 		"internal/format/schemabounds",
 		"internal/format/knownfields",
 	}
@@ -88,6 +89,7 @@ var restrictions = []restriction{
 	{folder: "internal/system/atomicfile", imports: noImports, modules: noImports},
 	{folder: "internal/system/backoff", imports: noImports, modules: noImports},
 	{folder: "internal/format/sdkfile", imports: noImports, modules: noImports},
+	{folder: "internal/format/serveraddr", imports: noImports, modules: noImports},
 	{folder: "internal/format/knownfields", imports: noImports, modules: noImports},
 	{folder: "sdk", imports: sdkPackages, modules: sdkModules},
 	{folder: "sdk/randomcases", imports: packagesBelowState, modules: noImports},

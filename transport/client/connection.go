@@ -11,11 +11,12 @@ import (
 	"connectrpc.com/connect"
 
 	"github.com/hoistflags/hoist/internal/format/knownfields"
+	"github.com/hoistflags/hoist/internal/format/serveraddr"
 )
 
 // ServicesConfig specifies a server, credentials and a scope. Only Address is required.
 type ServicesConfig struct {
-	Address     string             // base URL such as http://127.0.0.1:7700; host:port means http
+	Address     string             // base URL such as http://127.0.0.1:7700; a loopback host:port means http
 	HTTPClient  connect.HTTPClient // nil: NewHTTPClientWith(TLS)
 	TLS         TLSFiles           // for https:// addresses; not used with a custom HTTPClient
 	Token       string             // sent as a bearer token; empty: none
@@ -64,12 +65,15 @@ func NewHTTPClient() *http.Client {
 }
 
 func baseURL(address string) (string, error) {
+	if err := serveraddr.CheckScheme(address); err != nil {
+		return "", err
+	}
 	if !strings.Contains(address, "://") {
 		address = "http://" + address
 	}
 	u, err := url.Parse(address)
 	if err != nil || u.Host == "" || u.Scheme != "http" && u.Scheme != "https" {
-		return "", fmt.Errorf("address %q: must be a URL such as http://127.0.0.1:7700, or host:port", address)
+		return "", fmt.Errorf("address %q: must be a URL such as http://127.0.0.1:7700", address)
 	}
 	return strings.TrimSuffix(u.String(), "/"), nil
 }

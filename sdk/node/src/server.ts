@@ -8,6 +8,9 @@ import type { DescMessage, DescMethod, MessageInitShape, MessageShape } from "@b
 import { closeIdleConnections, trackConnection } from "./connections.js";
 import type { Options } from "./options.js";
 
+/** The hosts for which an address without a scheme means HTTP, as `URL` normalizes them. */
+const LOOPBACK = /^(localhost|127(\.\d+){3}|\[::1\])$/;
+
 /** Each stream message is prefixed by one byte of flags and a four-byte length. */
 const HEAD_BYTES = 5;
 const END_OF_STREAM = 2;
@@ -62,7 +65,10 @@ export class Server {
     const text = address.includes("://") ? address : `http://${address}`;
     const url = /^https?:/i.test(text) && URL.canParse(text) ? new URL(text) : undefined;
     if (address.includes("@")) throw new TypeError("hoist: addr takes no user or password; use the option token");
-    if (!url) throw new TypeError(`hoist: addr ${JSON.stringify(address)} must be a URL such as http://127.0.0.1:7700, or host:port`);
+    if (!url) throw new TypeError(`hoist: addr ${JSON.stringify(address)} must be a URL such as http://127.0.0.1:7700`);
+    if (text !== address && !LOOPBACK.test(url.hostname)) {
+      throw new TypeError(`hoist: addr "${address}" has no scheme: write https://${address}, or ${text} to send the token unencrypted`);
+    }
     this.address = url.origin + url.pathname.replace(/\/$/, "");
     this.#agent = agent;
     // Secrets and .env files often add a trailing newline.

@@ -139,6 +139,7 @@ test("options: the error names the invalid option", () => {
     [{ addr: [] }, /must be a URL/],
     [{ addr: "ftp://127.0.0.1:0" }, /must be a URL/],
     [{ addr: "http://ann:secret@127.0.0.1:0" }, /no user or password/],
+    [{ addr: "127.0.0.1:0,flags.invalid:7700" }, /write https:\/\/flags.invalid:7700, or http:\/\/flags.invalid:7700 /],
     [{ staleAfterMs: 30 }, /staleAfterMs must be milliseconds from 5000/],
     [{ token: "a\nb" }, /token must be one line/],
     [{ cachefile: "x" }, /"cachefile" is unknown; there are .*cacheFile/],

@@ -174,6 +174,7 @@ def test_hook_failure_does_not_affect_evaluation(scripted: Scripted, connect: Co
         ("addr", ""),
         ("addr", None),
         ("addr", "ftp://{}"),
+        ("addr", "{},flags.invalid:7700"),
         ("addr", "{}x"),
         ("addr", "http://me:secret@{}"),
         ("token", "secret\nmore"),

@@ -89,7 +89,7 @@ func Between(least int, names ...string) cobra.PositionalArgs {
 func (a *App) Remote(c *cobra.Command) *cobra.Command {
 	f := c.Flags()
 	f.StringVar(&a.Target.Addr, "addr", "",
-		"server address, host:port or URL; separate several with commas to fail over (HOIST_ADDR; default 127.0.0.1:7700)")
+		"server URL, or a loopback host:port; separate several with commas to fail over (HOIST_ADDR; default 127.0.0.1:7700)")
 	f.StringVar(&a.Target.Tenant, "tenant", "",
 		"tenant; only for tokens created with --everywhere (HOIST_TENANT; default: the tenant of the token)")
 	f.StringVar(&a.Target.Token, "token", "", "authentication token (HOIST_TOKEN)")

@@ -8,6 +8,7 @@ import (
 
 	"github.com/hoistflags/hoist/cmd/hoist/internal/failure"
 	"github.com/hoistflags/hoist/cmd/hoist/internal/input"
+	"github.com/hoistflags/hoist/internal/format/serveraddr"
 )
 
 // Addresses splits the value of --addr at its commas and trims each address.
@@ -19,7 +20,18 @@ func Addresses(list string) []string {
 	return addrs
 }
 
-// BaseURL converts one address to a URL without a trailing slash. The default scheme is http.
+// CheckSchemes applies [serveraddr.CheckScheme] to a list of addresses that a user has given.
+func CheckSchemes(list string) error {
+	for _, addr := range Addresses(list) {
+		if err := serveraddr.CheckScheme(addr); err != nil {
+			return failure.New("correct it in --addr, HOIST_ADDR or the context", "%v", err)
+		}
+	}
+	return nil
+}
+
+// BaseURL converts one address to a URL without a trailing slash. The default scheme is http, as in the address that a server without TLS
+// advertises.
 func BaseURL(addr string) (string, error) {
 	if !strings.Contains(addr, "://") {
 		addr = "http://" + addr
@@ -42,7 +54,8 @@ func parseServers(list string) ([]server, error) {
 	var servers []server
 	for _, addr := range Addresses(list) {
 		if addr == "" && strings.Contains(list, ",") {
-			return nil, failure.New("--addr 10.0.0.1:7700,10.0.0.2:7700", "invalid address list %q: an entry is empty", list)
+			return nil, failure.New("--addr https://10.0.0.1:7700,https://10.0.0.2:7700",
+				"invalid address list %q: an entry is empty", list)
 		}
 		base, err := BaseURL(addr)
 		if err != nil {

@@ -119,7 +119,7 @@ func (t *Target) Resolve(vars input.Variables) error {
 	t.Tenant = cmp.Or(t.Tenant, vars.Get("HOIST_TENANT"), input.Trim(saved.Tenant))
 	t.Environment = cmp.Or(t.Environment, vars.Get("HOIST_ENV"), input.Trim(saved.Env), DefaultEnvironment)
 	return cmp.Or(input.CheckLine("the token", t.Token), input.CheckLine("the address", t.Addr),
-		input.CheckLine("the tenant", t.Tenant), input.CheckLine("the environment", t.Environment))
+		input.CheckLine("the tenant", t.Tenant), input.CheckLine("the environment", t.Environment), CheckSchemes(t.Addr))
 }
 
 // ContextsPath returns the path of the configuration file, or "" if there is no home directory.

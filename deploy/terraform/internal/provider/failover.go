@@ -15,6 +15,7 @@ import (
 
 	"github.com/hoistflags/hoist/fsm/model"
 	"github.com/hoistflags/hoist/internal/format/knownfields"
+	"github.com/hoistflags/hoist/internal/format/serveraddr"
 	hoistv1 "github.com/hoistflags/hoist/transport/api/hoist/v1"
 	"github.com/hoistflags/hoist/transport/workload"
 )
@@ -43,19 +44,22 @@ type failover struct {
 
 type serverKey struct{}
 
-// parseAddresses parses a list of URLs or host:port pairs that are separated by commas.
+// parseAddresses parses a list of URLs or loopback addresses that are separated by commas.
 func parseAddresses(list string) (servers []*url.URL, err error) {
 	if list == "" {
 		return nil, errors.New("no server is configured: set address or HOIST_ADDR, such as https://hoist.example.com")
 	}
 	for address := range strings.SplitSeq(list, ",") {
 		text := strings.TrimSpace(address)
+		if err := serveraddr.CheckScheme(text); err != nil {
+			return nil, err
+		}
 		if !strings.Contains(text, "://") {
 			text = "http://" + text
 		}
 		u, err := url.Parse(text)
 		if err != nil || u.Host == "" || u.Scheme != "http" && u.Scheme != "https" {
-			return nil, fmt.Errorf("invalid address %q: expected a URL such as https://hoist.example.com, or host:port", address)
+			return nil, fmt.Errorf("invalid address %q: expected a URL such as https://hoist.example.com", address)
 		}
 		servers = append(servers, u)
 	}

@@ -45,6 +45,8 @@ class Server:
         self._url = _parse_url("addr", address, ("http", "https"))
         if self._url.username is not None:
             raise ValueError("addr must not contain a user or password; pass the token as token")
+        if "://" not in address and not _is_loopback(self._url.hostname or ""):
+            raise ValueError(f"addr {address!r} has no scheme: write https://{address}, or http://{address} to send the token unencrypted")
         self.address = self._url.geturl().rstrip("/")
         if tls and self._url.scheme != "https":
             raise ValueError(f"tls is given, but {self.address} would not use it; begin the address with https://")
@@ -172,7 +174,7 @@ def _parse_url(name: str, text: str, schemes: tuple[str, ...]) -> SplitResult:
         # This also imports the idna codec early. A fork while another thread imports it would leave the import lock held.
         if url.scheme in schemes and (url.hostname or "").encode("idna") and url.port != 0 and not url.query and not url.fragment:
             return url
-    raise ValueError(f"{name} {text.rpartition('@')[2]!r} must be a URL such as http://10.0.0.1:7700, or host:port")
+    raise ValueError(f"{name} {text.rpartition('@')[2]!r} must be a URL such as http://10.0.0.1:7700")
 
 
 def _proxy_for(url: SplitResult) -> SplitResult | None:

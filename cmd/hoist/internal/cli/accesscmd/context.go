@@ -39,7 +39,7 @@ func contextSetCommand(a *command.App) *cobra.Command {
 		Args:    command.Between(0, "NAME"),
 	}
 	f := c.Flags()
-	f.String("addr", "", "server address, host:port or URL; separate several with commas")
+	f.String("addr", "", "server URL, or a loopback host:port; separate several with commas")
 	f.StringP("env", "e", "", "environment")
 	f.String("tenant", "", "tenant; only for tokens created with --everywhere")
 	token := f.String("token", "", "token, which is saved for this address in a file that only you can read")
@@ -66,6 +66,9 @@ func contextSetCommand(a *command.App) *cobra.Command {
 				Try: "set instead of create, or another name"}
 		}
 		fields["addr"] = cmp.Or(fields["addr"], file.Contexts[name].Addr, a.Variables.Get("HOIST_ADDR"), remote.DefaultAddr)
+		if err := remote.CheckSchemes(fields["addr"]); err != nil {
+			return err
+		}
 		for _, addr := range remote.Addresses(fields["addr"]) {
 			if _, err := remote.BaseURL(addr); err != nil {
 				return err

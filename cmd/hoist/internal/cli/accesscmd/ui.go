@@ -21,7 +21,7 @@ func UI(a *command.App) *cobra.Command {
 		Short: "Open the web UI in a browser, signed in",
 		Long: `Open a server's web UI in a browser, signed in with the CLI's token. The printed URL works once, within a minute. Without the part after #, it
 opens the sign-in page.`,
-		Example: "  hoist ui\n  hoist ui --print --addr 10.0.0.2:7700",
+		Example: "  hoist ui\n  hoist ui --print --addr https://10.0.0.2:7700",
 		Args:    command.Takes(),
 		RunE: a.Connected(func(ctx context.Context, n *remote.Node, _ []string) error {
 			requestCtx, cancel := context.WithTimeout(ctx, a.Timeout) // plain HTTP requests have no default timeout

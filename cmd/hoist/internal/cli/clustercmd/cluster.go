@@ -198,7 +198,7 @@ func clusterJoinCommand(a *command.App) *cobra.Command {
 	c := &cobra.Command{
 		Use:     "join GOSSIP_ADDR...",
 		Short:   "Make a server join the cluster at the given gossip addresses",
-		Example: "  hoist cluster join 10.0.0.2:7702 --addr 10.0.0.4:7700",
+		Example: "  hoist cluster join 10.0.0.2:7702 --addr https://10.0.0.4:7700",
 		Args: func(cmd *cobra.Command, args []string) error {
 			if len(args) == 0 {
 				return failure.Usage(cmd, "at least one gossip address is required")

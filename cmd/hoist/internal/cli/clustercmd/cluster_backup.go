@@ -29,7 +29,7 @@ A backup contains all data, including token hashes, so protect it like a passwor
 
 If FILE is -, the backup goes to standard output and the messages to standard error. The printed checksum is that of the whole file.`,
 		Example: `  hoist cluster backup hoist-backup.bin
-  hoist cluster backup hoist-backup.bin --addr 10.0.0.2:7700
+  hoist cluster backup hoist-backup.bin --addr https://10.0.0.2:7700
   hoist cluster backup - | gzip > hoist-backup.bin.gz`,
 		Args: command.Takes("FILE"),
 	}

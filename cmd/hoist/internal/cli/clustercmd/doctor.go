@@ -39,7 +39,7 @@ if any finding is a problem, and 0 if there are only warnings.
 
 Warnings cover the production checklist: scheduled backups and their age, memory limits, drain_time, archive_retention and notifications.
 The checklist does not apply to hoist dev.`,
-		Example: "  hoist doctor\n  hoist doctor --addr 10.0.0.2:7700 -o json\n  hoist doctor --data-dir /var/lib/hoist",
+		Example: "  hoist doctor\n  hoist doctor --addr https://10.0.0.2:7700 -o json\n  hoist doctor --data-dir /var/lib/hoist",
 		Args:    command.Takes(),
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			if dataDir != "" {

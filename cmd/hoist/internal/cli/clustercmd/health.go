@@ -32,7 +32,7 @@ without a leader is ready, and evaluates from its local data. A server that cann
 --current also requires the server to be up to date and able to forward writes, which needs a leader.
 
 With a list of addresses, it prints one line for each, and succeeds only if all are ready and serve the same epoch of one cluster.`,
-		Example: "  hoist health\n  hoist health --current --wait --timeout 30s\n  hoist health --addr 10.0.0.2:7700",
+		Example: "  hoist health\n  hoist health --current --wait --timeout 30s\n  hoist health --addr https://10.0.0.2:7700",
 		Args:    command.Takes(),
 		RunE: a.Connected(func(ctx context.Context, n *remote.Node, _ []string) error {
 			ctx, cancel := context.WithTimeout(ctx, a.Timeout) // covers all attempts

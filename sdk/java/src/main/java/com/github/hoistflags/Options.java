@@ -317,10 +317,13 @@ public final class Options {
       return new Options(this);
     }
 
+    /** The hosts for which an address without a scheme means HTTP. */
+    private static final String LOOPBACK = "(?i)localhost|127(\\.\\d+){3}|\\[::1]";
+
     private static String parseAddress(String address) {
       check(!address.contains("@"), "addr", "no user or password; use the option token");
       String expected =
-          "a URL such as http://127.0.0.1:7700, or host:port with a host name of letters, digits, hyphens and underscores";
+          "a URL such as http://127.0.0.1:7700, with a host name of letters, digits, hyphens and underscores";
       String what = "addr " + Text.quote(address);
       try {
         URI url = new URI(address.contains("://") ? address : "http://" + address);
@@ -335,6 +338,10 @@ public final class Options {
             url.getHost() != null || url.getScheme().equalsIgnoreCase("http"),
             what,
             "a host name without underscores, which Java's TLS does not accept");
+        check(
+            address.contains("://") || checked.getHost().matches(LOOPBACK),
+            what,
+            "a scheme: write https://" + address + ", or " + url + " to send the token unencrypted");
         return url.getScheme().toLowerCase(Locale.ROOT)
             + "://"
             + url.getRawAuthority()

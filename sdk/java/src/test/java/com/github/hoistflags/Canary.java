@@ -35,7 +35,7 @@ final class Canary implements Backend {
   }
 
   Canary() {
-    Options options = Options.builder().addr("unused.invalid").build();
+    Options options = Options.builder().addr("http://unused.invalid").build();
     Events events = new Events(log);
     replica = new Replica(events, options);
     counter = new RequestCounter(replica, events, new RequestActivity(() -> {}));

@@ -28,6 +28,9 @@ class OptionsTest {
     Path empty = Files.createFile(folder.resolve("ca.pem"));
     assertRejected("addr", options -> options.addr(null).build());
     assertRejected("addr", options -> options.addr("ftp://127.0.0.1"));
+    assertRejected(
+        "addr \"flags:7700\": expected a scheme: write https://flags:7700, or http://flags:7700",
+        options -> options.addr("flags:7700"));
     assertRejected("addr", options -> options.addr("127.0.0.1:99999"));
     assertRejected("addr", options -> options.addr("http://user:secret@127.0.0.1"));
     assertRejected("addr", options -> options.addr("https://shop_hoist_1"));

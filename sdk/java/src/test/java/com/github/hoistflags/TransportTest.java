@@ -140,7 +140,7 @@ class TransportTest {
 
   @Test
   void addr_acceptsAHostNameWithAnUnderscore() throws InterruptedException {
-    assertError("shop_hoist_1:" + port, REACHED);
+    assertError("http://shop_hoist_1:" + port, REACHED);
     assertError("shop_absent_1:" + port, "unknown host");
   }
 

@@ -9,6 +9,9 @@ x-server: &server
     interval: 10s
     start_period: 30s
 
+# Each service mounts only its own subfolder, which lacks ca.key and the keys of the others.
+x-certificates: &certificates {type: volume, source: certificates, target: /etc/hoist, read_only: true}
+
 x-settings: &settings
   HOIST_SERVER__BOOTSTRAP_EXPECT: 3
   HOIST_SERVER__JOIN: node-1:7702,node-2:7702,node-3:7702
@@ -21,7 +24,9 @@ services:
     <<: *server
     hostname: node-1
     ports: ["127.0.0.1:7700:7700"]
-    volumes: [certificates:/etc/hoist:ro, node-1:/var/lib/hoist]
+    volumes:
+      - {<<: *certificates, volume: {subpath: node-1}}
+      - node-1:/var/lib/hoist
     environment:
       <<: *settings
       HOIST_ADDR: https://node-1:7700
@@ -35,7 +40,9 @@ services:
     <<: *server
     hostname: node-2
     ports: ["127.0.0.1:7710:7700"]
-    volumes: [certificates:/etc/hoist:ro, node-2:/var/lib/hoist]
+    volumes:
+      - {<<: *certificates, volume: {subpath: node-2}}
+      - node-2:/var/lib/hoist
     environment:
       <<: *settings
       HOIST_ADDR: https://node-2:7700
@@ -49,7 +56,9 @@ services:
     <<: *server
     hostname: node-3
     ports: ["127.0.0.1:7720:7700"]
-    volumes: [certificates:/etc/hoist:ro, node-3:/var/lib/hoist]
+    volumes:
+      - {<<: *certificates, volume: {subpath: node-3}}
+      - node-3:/var/lib/hoist
     environment:
       <<: *settings
       HOIST_ADDR: https://node-3:7700
@@ -67,7 +76,9 @@ services:
     hostname: edge
     secrets: []
     ports: ["127.0.0.1:7730:7710"]
-    volumes: [certificates:/etc/hoist:ro, edge:/var/lib/hoist]
+    volumes:
+      - {<<: *certificates, volume: {subpath: edge}}
+      - edge:/var/lib/hoist
     command:
       - edge
       - --upstream=https://node-1:7700,https://node-2:7700,https://node-3:7700
@@ -87,7 +98,7 @@ services:
     image: ${HOIST_IMAGE}
     profiles: [setup]
     volumes: [certificates:/etc/hoist]
-    command: [certificate, create, node-1, node-2, node-3, edge, --dir, /etc/hoist]
+    command: [certificate, create, node-1, node-2, node-3, edge, --dir, /etc/hoist, --folders]
 
 secrets:
   gossip_key:

@@ -34,6 +34,8 @@ const (
 type Subject struct {
 	Names  []string // host names and IP addresses; the first determines the file names
 	Client bool     // issue a client certificate, which has only one name
+
+	HasFolder bool // write the files, and a copy of the CA's certificate, into a subfolder with the same name
 }
 
 // file returns the base name of the holder's files. It replaces * and :, which some file systems do not allow.
@@ -49,7 +51,11 @@ func Make(dir string, holders ...Subject) ([]Files, error) {
 			return nil, fmt.Errorf("invalid certificate name %q: expected a host name, IP address or client name",
 				strings.Join(h.Names, ","))
 		}
-		files[i] = Files{Cert: filepath.Join(dir, h.file()+".pem"), Key: filepath.Join(dir, h.file()+".key")}
+		base := filepath.Join(dir, h.file())
+		if h.HasFolder {
+			base = filepath.Join(base, h.file())
+		}
+		files[i] = Files{Cert: base + ".pem", Key: base + ".key"}
 		for _, path := range []string{files[i].Cert, files[i].Key} {
 			if taken[filepath.Base(path)] {
 				return nil, fmt.Errorf("%s would be written twice", path)
@@ -68,11 +74,28 @@ func Make(dir string, holders ...Subject) ([]Files, error) {
 		return nil, err
 	}
 	for i, h := range holders {
+		if h.HasFolder {
+			if err := makeFolder(filepath.Dir(files[i].Cert), filepath.Join(dir, CACertFile)); err != nil {
+				return nil, err
+			}
+		}
 		if err := write(files[i], h.template(), ca); err != nil {
 			return nil, err
 		}
 	}
 	return files, nil
+}
+
+// makeFolder creates the folder of one holder, with a copy of the CA's certificate.
+func makeFolder(folder, caFile string) error {
+	ca, err := os.ReadFile(caFile)
+	if err != nil {
+		return err
+	}
+	if err := os.MkdirAll(folder, 0o700); err != nil {
+		return err
+	}
+	return os.WriteFile(filepath.Join(folder, CACertFile), ca, 0o644) //nolint:gosec // a certificate is public
 }
 
 // openCA loads the CA, creating it if neither of its files exists.

@@ -2,6 +2,7 @@ package main
 
 import (
 	"fmt"
+	"io/fs"
 	"os"
 	"path/filepath"
 	"strings"
@@ -25,6 +26,7 @@ func TestComposeFile_FollowsRunbooks_Long(t *testing.T) {
 		Services map[string]struct {
 			Command     []string
 			Environment map[string]string
+			Volumes     []yaml.Node
 		}
 	}
 	require.NoError(t, yaml.Unmarshal(data, &file))
@@ -32,7 +34,7 @@ func TestComposeFile_FollowsRunbooks_Long(t *testing.T) {
 	addresses, err := freeport.Addresses(10)
 	require.NoError(t, err)
 	dir := t.TempDir()
-	replacements := []string{"/etc/hoist", filepath.Join(dir, "certificates"), "edge:7710", addresses[9], "127.0.0.1:7700", addresses[0],
+	replacements := []string{"edge:7710", addresses[9], "127.0.0.1:7700", addresses[0],
 		"/run/secrets/gossip_key", hoisttest.WriteTempFile(t, "gossip.key", strings.Repeat("0f", 32))}
 	for _, host := range []string{"node-1", "node-2", "node-3", "edge"} {
 		replacements = append(replacements, host+":7703", "127.0.0.1:0")
@@ -40,10 +42,18 @@ func TestComposeFile_FollowsRunbooks_Long(t *testing.T) {
 	for n, address := range addresses[:9] {
 		replacements = append(replacements, fmt.Sprintf("node-%d:770%d", n/3+1, n%3), address)
 	}
+	mounted := func(name string) string { // the folder that a service sees as /etc/hoist
+		var mount struct{ Volume struct{ Subpath string } }
+		if node := file.Services[name].Volumes[0]; node.Kind == yaml.MappingNode {
+			require.NoError(t, node.Decode(&mount))
+		}
+		return filepath.Join(dir, "volume", mount.Volume.Subpath)
+	}
 	service := func(name string, args ...string) container {
 		require.Contains(t, file.Services, name)
 		c := container{args: args, dataDir: filepath.Join(dir, name)}
-		c.localize = strings.NewReplacer(append([]string{"/var/lib/hoist", c.dataDir}, replacements...)...).Replace
+		folders := []string{"/var/lib/hoist", c.dataDir, "/etc/hoist", mounted(name)}
+		c.localize = strings.NewReplacer(append(folders, replacements...)...).Replace
 		c.env = []string{
 			"HOIST_SERVER__DATA_DIR=" + c.dataDir,
 			"HOIST_SERVER__NODE_NAME=" + name,
@@ -54,6 +64,11 @@ func TestComposeFile_FollowsRunbooks_Long(t *testing.T) {
 		return c
 	}
 	service("certificates").run(t, file.Services["certificates"].Command...)
+	for _, name := range []string{"node-1", "node-2", "node-3", "edge"} {
+		visible, err := fs.Glob(os.DirFS(mounted(name)), "*")
+		require.NoError(t, err)
+		require.ElementsMatch(t, []string{"ca.pem", name + ".pem", name + ".key"}, visible)
+	}
 
 	offline := documented(t, "docker compose run --rm node-1 ")
 	require.Len(t, offline, 3)

@@ -17,7 +17,7 @@ import (
 // Certificate returns the "hoist certificate" command.
 func Certificate(a *command.App) *cobra.Command {
 	var dir string
-	var client bool
+	var client, folders bool
 	c := &cobra.Command{
 		Use:   "create NAME[,NAME...]...",
 		Short: "Create TLS certificates for a cluster, and a CA that signs them",
@@ -38,7 +38,7 @@ Each server needs its certificate and key, and clients need ca.pem. Store ca.key
 		RunE: func(_ *cobra.Command, args []string) error {
 			var holders []certificate.Subject
 			for _, names := range args {
-				holders = append(holders, certificate.Subject{Names: input.SplitList(names), Client: client})
+				holders = append(holders, certificate.Subject{Names: input.SplitList(names), Client: client, HasFolder: folders})
 			}
 			ca, label := filepath.Join(dir, certificate.CACertFile), "CA"
 			if _, err := os.Stat(ca); errors.Is(err, fs.ErrNotExist) {
@@ -61,6 +61,7 @@ Each server needs its certificate and key, and clients need ca.pem. Store ca.key
 	}
 	c.Flags().StringVar(&dir, "dir", "./certificates", "output folder; a new folder is readable only by you")
 	c.Flags().BoolVar(&client, "client", false, "create client certificates, for servers that require mutual TLS (tls_client_ca_file)")
+	c.Flags().BoolVar(&folders, "folders", false, "write each certificate and its key into a subfolder of its own, with a copy of ca.pem")
 	return command.Noun("certificate", "Create TLS certificates for servers and clients",
 		"  hoist certificate create 10.0.0.1 10.0.0.2 10.0.0.3", nil, c)
 }

@@ -82,14 +82,18 @@ func (d *difference) rowOf(c *claim) Row {
 	if c.before != nil {
 		r.Before = d.serveText(*c.before)
 	}
-	unless := d.exceptionsText(c.unless) + d.switchedExceptionsText(c) + d.keylessText(c)
+	unless := d.allExceptionsText(c)
 	r.Sentence = upperFirst(d.predicateText(c, users, r)) + users.proviso + unless + ifTrue(isReassigned, "; users are assigned anew") + "."
 	r.After += ifTrue(isReassigned, ", assigned anew") + unless
-	r.action = d.actionOf(c, users, unless)
+	r.action = d.actionOf(c)
 	if d.created {
 		r.Before = "no flag"
 	}
 	return r
+}
+
+func (d *difference) allExceptionsText(c *claim) string {
+	return d.exceptionsText(c.unless) + d.switchedExceptionsText(c) + d.keylessText(c)
 }
 
 // predicateText returns a row as a sentence without its exceptions. A percentage comes first.

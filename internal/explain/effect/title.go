@@ -13,8 +13,11 @@ type action struct {
 	verb, complement string
 }
 
-// actionOf words a claim for a title. unless is the wording of its exceptions.
-func (d *difference) actionOf(c *claim, users userGroup, unless string) action {
+// actionOf words a claim for a title. It counts users' keys instead of naming them, because chat channels show titles.
+func (d *difference) actionOf(c *claim) action {
+	counting := *d
+	counting.countsKeys = true
+	users, unless := counting.usersOf(c), counting.allExceptionsText(c)
 	who := users.subject() + users.proviso + unless
 	if len(c.after.ranges) > 1 {
 		list := d.namedShares(c.after, c.before)
@@ -38,9 +41,9 @@ func (d *difference) actionOf(c *claim, users userGroup, unless string) action {
 	return action{"set", " to " + d.resultText(served) + limit}
 }
 
-// Title returns a title for a change request, such as "Release chat to acme". It is built from the rows, so it claims no more than they
-// do. It names no time, because it is stored and read in other time zones. It returns "" unless the results of exactly one written flag
-// change.
+// Title returns a title for a change request, such as "Release chat to everyone". It is built from the rows, so it claims no more than
+// they do. It names no time, because it is stored and read in other time zones. It returns "" unless the results of exactly one written
+// flag change.
 func (e *Effect) Title() string {
 	written := slices.DeleteFunc(slices.Clone(e.Flags), func(f Flag) bool { return !f.Written })
 	if len(written) != 1 {

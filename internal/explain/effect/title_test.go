@@ -15,7 +15,7 @@ func TestTitle_ClaimsOnlyTheEffect(t *testing.T) {
 	long := clauseJSON("plan", "in", stringsJSON(strings.Repeat("a", 50)+" "+strings.Repeat("b", 50)))
 	checkEffects(t, (*Effect).Title, []effectCase{
 		newCase("everyone", "Release f to everyone", put("off"), put("on")),
-		newCase("a target", "Release f to u0", put("off"), put("off", ruleJSON("r", "on", keysJSON("u0")))),
+		newCase("a target", "Release f to 1 listed user", put("off"), put("off", ruleJSON("r", "on", keysJSON("u0")))),
 		newCase("a rule", "Release f to users whose plan is pro", put("off"), put("off", pro)),
 		newCase("a percentage", "Release f to 10 % of users", put("off"), putBooleanCommand("f", enabledWithSplit(10))),
 		newCase("a lower percentage", "Reduce f to 10 % of users", put("on"), putBooleanCommand("f", enabledWithSplit(10))),

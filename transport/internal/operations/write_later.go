@@ -5,6 +5,8 @@ import (
 	"fmt"
 	"strings"
 
+	"github.com/dustin/go-humanize/english"
+
 	"github.com/hoistflags/hoist/fsm"
 	"github.com/hoistflags/hoist/fsm/model"
 	"github.com/hoistflags/hoist/internal/admission/freetext"
@@ -53,11 +55,11 @@ func describeCommand(cmd fsm.Command) string {
 	case fsm.StartRollout:
 		action = "roll out"
 	case fsm.EditMembers:
-		if len(c.Add) == 1 && len(c.Remove) == 0 {
-			return fmt.Sprintf("Add %s to segment %s", c.Add[0], c.Key)
+		if len(c.Add) > 0 && len(c.Remove) == 0 { // without the keys, because chat channels show titles
+			return fmt.Sprintf("Add %s to segment %s", english.Plural(len(c.Add), "key", ""), c.Key)
 		}
-		if len(c.Add) == 0 && len(c.Remove) == 1 {
-			return fmt.Sprintf("Remove %s from segment %s", c.Remove[0], c.Key)
+		if len(c.Add) == 0 && len(c.Remove) > 0 {
+			return fmt.Sprintf("Remove %s from segment %s", english.Plural(len(c.Remove), "key", ""), c.Key)
 		}
 		action = "edit"
 	}

@@ -55,7 +55,7 @@ test("until: ends a new target, and the reason does not replace the title", asyn
   };
   assert.deepEqual(await Promise.all([4, 6, 7].map(variantOn)), ["off", "on", "off"]);
   const [{ title, notes }] = (await hoist.call("ChangeService/List", { open: true })).changes;
-  assert.deepEqual([title, notes], ["Release trial to acme for a limited time", "Sales"]);
+  assert.deepEqual([title, notes], ["Release trial to 1 listed user for a limited time", "Sales"]);
 });
 
 test("undo: is offered only for an ordinary edit, and only at its revision", async (t) => {

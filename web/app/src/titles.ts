@@ -1,10 +1,11 @@
-// Titles that name an edit. Only the server's effect states what users get, so these make no claim about results.
+// Titles that name an edit. Only the server's effect states what users get, so these make no claim about results. They count
+// users' keys instead of naming them, because chat channels show titles.
 import type { FlagJson } from "./api/hoist/v1/flag_pb";
 import type { SegmentJson } from "./api/hoist/v1/segment_pb";
 import { type Definition, diffDefinitions } from "./diff";
 import { without } from "./draft";
 import { isEnabledTargetList } from "./flag-edits";
-import { capitalized, listNames } from "./format";
+import { capitalized, counted, listNames } from "./format";
 
 /** The placeholder of the flag or segment in a phrase. The first one becomes the key, and the others "it". */
 const subject = "\0";
@@ -16,7 +17,7 @@ const limitOf = ({ until = {} }: Definition, keys: string[]) =>
 function endPhrases({ until: was = {} }: Definition, { until: is = {} }: Definition, addedOrRemoved: string[]): string[] {
   const edited = without(Object.keys({ ...was, ...is }), addedOrRemoved).filter((key) => was[key] !== is[key]);
   const verb = edited.every((key) => !is[key]) ? "remove the" : edited.every((key) => !was[key]) ? "set an" : "change the";
-  return edited.length > 0 ? [`${verb} end date for ${listNames(edited)} in ${subject}`] : [];
+  return edited.length > 0 ? [`${verb} end date for ${counted(edited.length, "key")} in ${subject}`] : [];
 }
 
 function joinPhrases(key: string, phrases: string[]): string {
@@ -49,10 +50,10 @@ export function flagTitle(before: FlagJson, after: FlagJson): string {
 /** describesEdit reports whether a title names its flag, as every generated title does. An edit can make such a title false. */
 export const describesEdit = (title: string, key = ""): boolean => title.split(/[\s:,]+/).includes(key);
 
-/** segmentTitle describes an edit of a segment, such as "Add acme to beta-testers". */
+/** segmentTitle describes an edit of a segment, such as "Add 2 keys to beta-testers". */
 export function segmentTitle(before: SegmentJson, after: SegmentJson): string {
   const phrase = (verb: string, keys: string[], preposition: string) =>
-    keys.length > 0 ? [`${verb} ${listNames(keys)} ${preposition} ${subject}`] : [];
+    keys.length > 0 ? [`${verb} ${counted(keys.length, "key")} ${preposition} ${subject}`] : [];
   const [added, removed] = [without(after.include, before.include), without(before.include, after.include)];
   const others = diffDefinitions("segment", { ...before, include: [], exclude: [] }, { ...after, include: [], exclude: [] });
   const phrases = [

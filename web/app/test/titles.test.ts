@@ -16,6 +16,6 @@ test("flagTitle names the edit, and claims no result", () => {
   assert.equal(flagTitle(flag, { ...flag, owner: "ann" }), "Change the owner of chat");
 });
 
-test("segmentTitle names the keys", () => {
-  assert.equal(segmentTitle({ key: "beta" }, { key: "beta", include: ["a", "b", "c", "d"] }), "Add a, b and 2 more to beta");
+test("segmentTitle counts the keys", () => {
+  assert.equal(segmentTitle({ key: "beta" }, { key: "beta", include: ["a", "b", "c", "d"] }), "Add 4 keys to beta");
 });

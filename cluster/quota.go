@@ -2,11 +2,18 @@ package cluster
 
 import (
 	"errors"
+	"fmt"
 	"math"
+	"strconv"
 	"sync/atomic"
 
+	"github.com/hoistflags/hoist/cluster/storage"
 	"github.com/hoistflags/hoist/internal/admission/quota"
 )
+
+// raisedQuotaFile holds the bytes to which a loaded state has raised the quota. Without it, each restart of a full server would raise the
+// quota again, until the memory runs out.
+const raisedQuotaFile = "quota.raised"
 
 // quotaMonitor tracks the quota of the cluster, and warns if the state exceeds that of this server.
 type quotaMonitor struct {
@@ -14,6 +21,8 @@ type quotaMonitor struct {
 	gate     quota.Gate
 	raised   atomic.Pointer[quota.Quota] // replaces Config.StateQuota once a state was loaded; see [quota.Quota.Accommodating]
 	smallest atomic.Pointer[quota.Quota] // among the other servers; nil before the first poll
+
+	wasRaised bool // an earlier run has raised the quota, so it stays; set at startup
 }
 
 // StateQuota returns the smallest quota among this server and the last reports of the other members. It never blocks.
@@ -45,6 +54,37 @@ func (m *quotaMonitor) update() {
 	m.smallest.Store(&smallest)
 }
 
+// loadRaised restores the quota that an earlier run has raised.
+func (m *quotaMonitor) loadRaised() error {
+	own := m.node.cfg.StateQuota
+	if own.Source != quota.FromMachine {
+		return nil
+	}
+	stored, err := storage.ReadOptional(m.node.stores.Files, raisedQuotaFile)
+	if err != nil || stored == nil {
+		return err
+	}
+	bytes, err := strconv.ParseInt(string(stored), 10, 64)
+	if err != nil {
+		return fmt.Errorf("%s in the data directory is damaged; delete it: %w", raisedQuotaFile, err)
+	}
+	own.Bytes, m.wasRaised = max(own.Bytes, bytes), true
+	m.raised.Store(&own)
+	return nil
+}
+
+// accommodate raises a quota that yields to a loaded state of the given size.
+func (m *quotaMonitor) accommodate(size int64) {
+	raised := m.own().Accommodating(size)
+	if m.wasRaised || raised == m.own() {
+		return
+	}
+	m.raised.Store(&raised)
+	if err := m.node.stores.Files.WriteFile(raisedQuotaFile, strconv.AppendInt(nil, raised.Bytes, 10)); err != nil {
+		m.node.log.Warn("cannot store the raised state quota, so the next start may raise it again", "error", err)
+	}
+}
+
 // warnBeforeLoad logs a warning if the newest stored snapshot exceeds this server's quota, and returns the size of its state, or 0. If
 // the load then exhausts the memory, the kernel ends the process, which cannot log the cause any more.
 func (m *quotaMonitor) warnBeforeLoad() int64 {
@@ -69,8 +109,8 @@ func (m *quotaMonitor) warnBeforeLoad() int64 {
 
 // warnIfExceeded is called with the size of each state that the server loads. It first raises a quota that yields to the state.
 func (m *quotaMonitor) warnIfExceeded(size int64) {
-	own := m.own().Accommodating(size)
-	m.raised.Store(&own)
+	m.accommodate(size)
+	own := m.own()
 	if !own.IsExceededBy(size) {
 		return
 	}

@@ -104,6 +104,11 @@ func TestQuota_FromTheMachineYieldsToTheLoadedState(t *testing.T) {
 		s.write(putList("small", 100))
 		_, err := s.node.Propose(t.Context(), newProposal(t, putList("second", 5000)))
 		require.True(t, quota.IsRejection(err), "%v", err)
+
+		raised := s.node.StateQuota().Bytes
+		s.stop()
+		s.open(t)
+		require.Equal(t, raised, s.node.StateQuota().Bytes, "a restart does not raise it again")
 	}
 }
 

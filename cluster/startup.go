@@ -166,6 +166,9 @@ func (s startup) loadState() error {
 		s.onConfiguration(index, c)
 	}
 	s.machine.beforeRestore = func() { s.quota.warnBeforeLoad() }
+	if err := s.quota.loadRaised(); err != nil {
+		return err
+	}
 	start := time.Now()
 	measured := s.quota.warnBeforeLoad()
 	skipped, err := replay(s.stores, s.machine, max(p.Index, s.stores.Marked))

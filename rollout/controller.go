@@ -40,6 +40,7 @@ type Controller struct {
 	Notifier  notify.Notifier // nil: notifications stay queued until a leader has a Notifier
 	Audience  notify.Audience // nil: only notification targets and the receivers that plans name are notified
 	Clients   Clients         // nil: delivery gates stay closed
+	Starts    StartChecker    // nil: no due change request waits for its metrics
 	Meters    Meters          // may be nil
 	Logger    *slog.Logger    // may be nil
 	PublicURL string          // where browsers reach the API, without a trailing slash; empty: notifications have no links

@@ -136,7 +136,7 @@ func dueChangeCommand(env *fsm.Environment, c *fsm.Change) fsm.TransitionChange 
 
 // applyScheduledChange proposes a due change request or promotion, and returns the delay before a retry, or 0 on success. The request ID is
 // derived from the change, so a new leader's proposal is deduplicated. The state machine applies the change once, and only when it is due.
-func (s *session) applyScheduledChange(env *fsm.Environment, c *fsm.Change) (again time.Duration) {
+func (s *session) applyScheduledChange(now time.Time, env *fsm.Environment, c *fsm.Change) (again time.Duration) {
 	id := "change/" + c.ID + "/apply"
 	if c.Kind == fsm.ChangePromotion {
 		id = "promotion/" + c.ID + "/execute"
@@ -144,14 +144,19 @@ func (s *session) applyScheduledChange(env *fsm.Environment, c *fsm.Change) (aga
 	if slices.ContainsFunc(c.Events, func(e fsm.ChangeEvent) bool { return e.Action == "reset-approvals" || e.Action == "hold" }) {
 		id += "/" + strconv.FormatUint(c.Revision, 36) // an earlier proposal may have cleared its approvals instead of applying it
 	}
-	_, err := s.controller.proposeWithID(s.ctx, id, s.term, nil, dueChangeCommand(env, c))
-	if err == nil {
-		return 0
-	}
-	if quota.IsRejection(err) {
-		if err = s.announceQuotaWait(env, c, err); err == nil {
-			return quotaRetryDelay
+	err := s.checkStart(now, dueChangeCommand(env, c))
+	if err != nil {
+		err = s.announceWait(env, c, "its metrics may be queried", err)
+	} else {
+		if _, err = s.controller.proposeWithID(s.ctx, id, s.term, nil, dueChangeCommand(env, c)); err == nil {
+			return 0
 		}
+		if quota.IsRejection(err) {
+			err = s.announceWait(env, c, "it fits", err)
+		}
+	}
+	if err == nil {
+		return overdueRetryDelay
 	}
 	if !proposal.IsExpectedRejection(err) {
 		s.controller.Logger.Warn("a scheduled change could not be applied", slog.String("change", c.ID),

@@ -39,6 +39,8 @@ type tenantPlans interface {
 	Allows(tenant string, plan *model.Plan) error
 	// AllowsBudget is Allows for an error budget.
 	AllowsBudget(tenant string, budget *model.Budget) error
+	// CheckStart returns an error if a write would start a guard or a stored rollout that may not query its metrics.
+	CheckStart(ctx context.Context, state *fsm.State, p fsm.Proposal, cmd fsm.Command) error
 }
 
 // planProber is an optional interface of Plans that runs the queries of a dry run.

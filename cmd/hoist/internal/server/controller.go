@@ -320,6 +320,7 @@ func (i *Instance) startController(store *fsm.Store, c *integrations, meters rol
 		Logger:    i.logger,
 		Notifier:  c,
 		Audience:  c,
+		Starts:    c,
 		Sources:   providers.Open(c),
 		PublicURL: publicURL,
 	}

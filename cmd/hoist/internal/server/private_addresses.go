@@ -3,13 +3,18 @@
 package server
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/hoistflags/hoist/fsm"
 	"github.com/hoistflags/hoist/fsm/model"
+	"github.com/hoistflags/hoist/internal/admission/changecheck"
+	"github.com/hoistflags/hoist/internal/admission/priority"
+	"github.com/hoistflags/hoist/rollout/provider/access"
 )
 
 // lookupTimeout limits how long DNS delays a write or a status request.
@@ -50,16 +55,115 @@ func (p plans) AllowsBudget(tenant string, budget *model.Budget) error {
 	return nil
 }
 
-// describeBlockedTemplates returns a message for each stored template that checkPrivateAddresses rejects.
-func (i *integrations) describeBlockedTemplates(state *fsm.State) (messages []string) {
+// findBlockedGuard returns why the guard that a command would start with options cannot measure, or nil.
+func (i *integrations) findBlockedGuard(ctx context.Context, state *fsm.State, cmd fsm.Command, options *model.GuardOptions) error {
+	target := fsm.TargetOf(cmd)
+	env, ok := state.Environment(target.Tenant, target.Environment)
+	if !ok {
+		return nil
+	}
+	g, err := state.RequestedGuard(cmd, options)
+	if g == nil && err == nil && options == nil {
+		g, err = state.RequestedGuard(cmd, new(env.Policy().DefaultGuard()))
+	}
+	if g == nil || err != nil {
+		return nil //nolint:nilerr // the write reports a guard that cannot start
+	}
+	network, sources := i.targets.Load().network, i.current.Load().providers
+	for _, m := range g.Metrics {
+		if err := network.Check(ctx, sources, target.Tenant, m.Spec.Provider()); err != nil {
+			return fmt.Errorf("its guard (template %s) cannot measure: %w", g.Template, err)
+		}
+	}
+	return nil
+}
+
+// findBlockedRollout returns why a rollout that a change request starts cannot measure, or nil.
+func (i *integrations) findBlockedRollout(ctx context.Context, tenant string, c *fsm.Change) error {
+	for _, cmd := range c.Commands() {
+		if start, ok := cmd.(fsm.StartRollout); ok && start.Plan != nil {
+			if problems, ok := errors.AsType[model.Problems](i.checkPrivateAddresses(ctx, tenant, start.Plan)); ok {
+				return fmt.Errorf("its rollout of flag %s cannot measure: %s", start.Plan.Flag, problems[0].Message)
+			}
+		}
+	}
+	return nil
+}
+
+// CheckStart rejects a proposal that would start a guard or a stored rollout which cannot measure, so that nothing is released unwatched.
+// Those were defined before the address was blocked. It never rejects a mitigation or an undo. It implements [rollout.StartChecker].
+func (i *integrations) CheckStart(ctx context.Context, state *fsm.State, p fsm.Proposal, cmd fsm.Command) error {
+	if len(i.current.Load().providers.Names()) > 0 || !access.RestrictsAt(state.ClusterVersion()) || !fsm.StartsGuard(cmd) {
+		return nil
+	}
+	if priority.Of(state, cmd) >= priority.Stopping {
+		return nil
+	}
+	lookups, cancel := context.WithTimeout(ctx, lookupTimeout)
+	defer cancel()
+	target, ofGuard := fsm.TargetOf(cmd), i.findBlockedGuard(lookups, state, cmd, p.Guard)
+	var ofRollout error
+	commands := []fsm.Command{cmd}
+	switch c := cmd.(type) {
+	case fsm.Batch:
+		commands = c.Commands
+	case fsm.TransitionChange:
+		if _, change, ok := state.Change(c.Tenant, c.ID); ok {
+			commands, ofRollout = change.Commands(), i.findBlockedRollout(lookups, c.Tenant, change)
+		}
+	}
+	if ofGuard == nil && ofRollout == nil || slices.ContainsFunc(commands, isKill) {
+		return nil
+	}
+	var err error
+	p.Command, err = fsm.EncodeCommand(cmd)
+	if err != nil {
+		return err
+	}
+	after, receipt, err := changecheck.Simulate(ctx, state, &p)
+	if err != nil {
+		return ctx.Err() // otherwise the write itself fails, also for a caller who may not learn the address
+	}
+	if _, g, isGuarded := after.Guard(target.Tenant, model.GuardID(receipt.Revision)); !isGuarded || g.Mitigation {
+		ofGuard = nil
+	}
+	if blocked := cmp.Or(ofRollout, ofGuard); blocked != nil {
+		return target.Annotate(&model.Error{Kind: model.KindInvalid, Op: cmd.Verb(), Detail: blocked.Error()})
+	}
+	return nil
+}
+
+func isKill(cmd fsm.Command) bool {
+	_, ok := cmd.(fsm.Kill)
+	return ok
+}
+
+// describeBlocked returns a message for each template, default guard and open change request that cannot measure because of a private
+// address.
+func (i *integrations) describeBlocked(state *fsm.State) (messages []string) {
 	ctx, cancel := context.WithTimeout(context.Background(), lookupTimeout)
 	defer cancel()
 	for _, tenant := range state.Tenants() {
 		for _, env := range state.Environments(tenant) {
+			scope, name := model.Scope{Tenant: tenant, Environment: env.Key()}, tenant+"/"+env.Key()
 			for _, t := range env.Templates() {
 				if problems, ok := errors.AsType[model.Problems](i.checkPrivateAddresses(ctx, tenant, t.Example())); ok {
-					messages = append(messages, fmt.Sprintf("template %s in %s/%s cannot measure: %s", t.Key, tenant, env.Key(),
-						problems[0].Message))
+					messages = append(messages, fmt.Sprintf("template %s in %s cannot measure: %s", t.Key, name, problems[0].Message))
+				}
+			}
+			if err := i.findBlockedGuard(ctx, state, fsm.Batch{Scope: scope}, nil); err != nil {
+				messages = append(messages, fmt.Sprintf("an edit in %s is rejected by default, because %v", name, err))
+			}
+			for _, c := range env.Changes() {
+				if !c.Open() {
+					continue
+				}
+				err := i.findBlockedRollout(ctx, tenant, c)
+				if err == nil && c.Guard != nil {
+					err = i.findBlockedGuard(ctx, state, fsm.Batch{Scope: scope}, c.Guard)
+				}
+				if err != nil {
+					messages = append(messages, fmt.Sprintf("change request %s in %s cannot run, because %v", c.ID, name, err))
 				}
 			}
 		}

@@ -5,9 +5,11 @@ import (
 	"io"
 	"net/http"
 	"net/http/httptest"
+	"regexp"
 	"strings"
 	"sync/atomic"
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/require"
 
@@ -112,4 +114,55 @@ analysis: {args: {at: %q}, background: {metrics: [{name: m, scope: global, inter
 		return strings.Contains(mustRun(t, "rollout", "status", "beta", "-o", "json"), "a loopback address")
 	})
 	require.Zero(t, requests.Load())
+}
+
+func TestPrivateAddresses_StopDefaultGuardsAndScheduledStarts_Long(t *testing.T) {
+	url, _ := startInternalService(t)
+	plan := fmt.Sprintf(`steps: [{setWeight: 10}, {hold: 10m}]
+analysis: {background: {metrics: [{name: m, scope: global, interval: 1s, successCondition: "result == 1",
+  web: {url: %q, jsonPath: $.data.result.0}}]}}
+`, url+"/prom?query=up")
+	dir, allowlist := t.TempDir(), []string{"--notification-allowlist", "127.0.0.1"}
+	withServer := func(name string, args []string, use func(t *testing.T)) {
+		t.Run(name, func(t *testing.T) {
+			isolateConfig(t)
+			startServer(t, append(args, "--data-dir", dir, "--insecure-no-auth")...)
+			mustRun(t, "health", "--current", "--wait")
+			use(t)
+		})
+	}
+	var request string
+	withServer("allowed", allowlist, func(t *testing.T) {
+		mustRun(t, "flag", "create", "beta", "--default", "off", "--enabled")
+		for _, flag := range []string{"killed", "cut", "disabled"} {
+			mustRun(t, "flag", "create", flag, "--default", "on", "--enabled")
+		}
+		mustRun(t, "template", "put", "standard", "-f", writeTempFile(t, "template.yaml", plan))
+		mustRun(t, "env", "policy", "--guard", "10m", "--guard-template", "standard")
+		opened := mustRun(t, "rollout", "start", "-f", hoisttest.WriteBetaPlanFile(t, plan), "--change", "launch", "-o", "json")
+		request = regexp.MustCompile(`"changeId": *"([^"]+)"`).FindStringSubmatch(opened)[1]
+		require.NotContains(t, runHoist(t, "doctor").Stdout, "cannot measure")
+	})
+	withServer("blocked", nil, func(t *testing.T) {
+		line := fmt.Sprintf("internal: {url: %q}", url)
+		findings := runHoist(t, "doctor").Stdout
+		require.Contains(t, findings, "an edit in default/dev is rejected by default, because its guard (template standard) cannot measure")
+		require.Contains(t, findings, "change request "+request+" in default/dev cannot run, because its rollout of flag beta cannot")
+
+		mustFail(t, failure.ExitFailed, line, "flag", "set", "beta", "--default", "on")
+		mustFail(t, failure.ExitFailed, line, "change", "apply", request)
+		mustRun(t, "flag", "kill", "killed")
+		mustRun(t, "flag", "set", "cut", "--default", "off")
+		mustRun(t, "flag", "disable", "disabled")
+
+		mustRun(t, "change", "schedule", request, "--at", time.Now().Add(2*time.Second).Format(time.RFC3339))
+		waitFor(t, "the wait is announced", func() bool {
+			return strings.Contains(mustRun(t, "change", "get", request, "-o", "json"), "runs as soon as its metrics may be queried")
+		})
+		require.NotContains(t, mustRun(t, "rollout", "list"), "beta")
+	})
+	withServer("allowed again", allowlist, func(t *testing.T) {
+		waitFor(t, "the rollout starts", func() bool { return strings.Contains(mustRun(t, "rollout", "list"), "beta") })
+		mustRun(t, "flag", "enable", "disabled")
+	})
 }

@@ -25,7 +25,7 @@ func (s productionSetup) report(state *fsm.State, memory *limit.Memory) *hoistv1
 		DrainTimeMs: s.drainTime.Milliseconds(), ArchiveRetentionMs: s.retention.Milliseconds(),
 		Webhooks: s.integrations.current.Load().receivers.Names(), SignInWarning: s.signInWarning,
 		WorkloadsDifference: describeBindingsDifference(s.integrations.workloads.Load(), state),
-		BlockedTemplates:    s.integrations.describeBlockedTemplates(state),
+		BlockedTemplates:    s.integrations.describeBlocked(state),
 	}
 	if err := s.integrations.reloadError.Load(); err != nil {
 		setup.ReloadError = strings.ToValidUTF8((*err).Error(), "?")

@@ -106,7 +106,7 @@ func (d *diagnosis) checkSignIn(servers serverStatuses) {
 	}
 }
 
-// checkBlockedTemplates reports each template once that a server rejects because of a private address.
+// checkBlockedTemplates reports each template, default guard and change request once that a server rejects because of a private address.
 func (d *diagnosis) checkBlockedTemplates(servers serverStatuses) {
 	reported := map[string]bool{}
 	for _, s := range servers {

@@ -99,5 +99,5 @@ func TestWalkthrough_ProductionInstallationSatisfiesDoctor(t *testing.T) {
 	findings := s.follow(pageSection(t, page, "### Create the first token"), false)
 	t.Log(findings)
 	require.Contains(t, findings, "3 servers responded")
-	require.Equal(t, strings.Count(findings, "backup_dir: there is none yet"), strings.Count("\n"+findings, "\nwarning"))
+	require.NotRegexp(t, `(?m)^warning`, findings)
 }

@@ -3,6 +3,7 @@ package server
 import (
 	"os"
 	"path/filepath"
+	"regexp"
 	"strings"
 	"testing"
 	"time"
@@ -81,6 +82,8 @@ func TestDoctor_OnlyAdvisesAnotherDiskForTheDefaultsOfOneServer(t *testing.T) {
 	mustRun(t, "health", "--current", "--wait")
 	findings := mustRun(t, "doctor")
 	require.Contains(t, findings, "the backups of one are in the data directory")
+	warnings := regexp.MustCompile(`(?m)^warning.*`).FindAllString(findings, -1)
+	require.Len(t, warnings, 2, "only more servers and a notification target are missing, which no default can supply: %s", findings)
 	require.NotRegexp(t, "no scheduled backups|no quota|no memory limit|drain_time|archive_retention", findings)
 	mustRun(t, "flag", "create", "audited")
 	waitFor(t, "the server reports the size of its archives", func() bool {

@@ -129,9 +129,9 @@ func (d *diagnosis) checkBackups(servers serverStatuses) {
 	})
 	switch {
 	case elsewhere != "":
-	case inDataDir != "":
-		d.add(cluster.SeverityWarning, "set backup_dir to another disk, or set backup_s3",
-			"the backups of %s are in the data directory, so they are lost with it", inDataDir)
+	case inDataDir != "": // the default, which cannot know another disk
+		d.add(cluster.SeverityOK, "",
+			"the backups of %s are in the data directory; to survive the loss of its disk, set backup_dir or backup_s3", inDataDir)
 	default:
 		d.add(cluster.SeverityWarning, "on every server, set backup_every above 0, and set backup_dir or backup_s3",
 			"no scheduled backups on %s", without)
@@ -158,7 +158,6 @@ func (d *diagnosis) checkBackups(servers serverStatuses) {
 func isInDataDir(b *hoistv1.ScheduledBackups) bool { return b.GetSetting() == backup.DataDirSetting }
 
 func (d *diagnosis) checkBackupDestination(subject string, b *hoistv1.ScheduledBackups) {
-	const backupNow = "for a backup now: hoist cluster backup FILE"
 	newest := "there is none yet"
 	if b.NewestAgeMs != nil {
 		newest = "the newest is " + roundedMillis(b.GetNewestAgeMs()) + " old"
@@ -167,15 +166,13 @@ func (d *diagnosis) checkBackupDestination(subject string, b *hoistv1.ScheduledB
 	case b.GetError() != "" && isInDataDir(b):
 		d.add(cluster.SeverityWarning, "free or add disk space, or set backup_dir or backup_s3; the server retries within ten minutes",
 			"%s fail, and %s: %s", subject, newest, b.GetError())
-	case b.NewestAgeMs == nil && isInDataDir(b): // unlike a configured destination, it is known to be writable
-		d.add(cluster.SeverityOK, "", "%s: the first runs within ten minutes of the server's start", subject)
 	case b.GetError() != "":
 		d.add(cluster.SeverityWarning, "repair the destination or its credentials; the server retries within ten minutes",
 			"%s fail, and %s: %s", subject, newest, b.GetError())
 	case b.NewestAgeMs == nil:
-		d.add(cluster.SeverityWarning, "the first runs within ten minutes of the server's start; "+backupNow, "%s: %s", subject, newest)
+		d.add(cluster.SeverityOK, "", "%s: the first runs within ten minutes of the server's start", subject)
 	case b.GetNewestAgeMs() >= 2*b.GetIntervalMs():
-		d.add(cluster.SeverityWarning, "check the server's log; "+backupNow,
+		d.add(cluster.SeverityWarning, "check the server's log; for a backup now: hoist cluster backup FILE",
 			"%s are overdue: %s, and backup_every is %s", subject, newest, roundedMillis(b.GetIntervalMs()))
 	case b.GetIncomplete():
 		d.add(cluster.SeverityWarning, "the server's log has the cause; set archive_retention if the archives are too large",

@@ -1,1 +1,1 @@
-import"./chunk-3Q4CNGQ4.js";
+import"./chunk-K2ZMXHTH.js";

@@ -1,1 +1,0 @@
-import{Ba as f,Jc as o,Nc as r,Oc as n}from"./chunk-3Q4CNGQ4.js";function s(e){let{changed:t,effect:c,items:i}=e.receipt??{};return t&&!c&&!i&&!e.proposed?{effect:{summary:"What users get does not change now."}}:n(e)}function m({dryRun:e,inputs:t=[]}){return f(r,{of:o(async()=>s(await e()),t)})}export{s as a,m as b};

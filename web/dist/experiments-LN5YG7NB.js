@@ -1,1 +1,0 @@
-import{b as o,c as r}from"./chunk-WVFRGMDN.js";import"./chunk-BFXGKZVK.js";import"./chunk-QY6K7CDD.js";import"./chunk-U2K3MZLB.js";import"./chunk-NXGMDZRT.js";import"./chunk-LN7HD4IU.js";import"./chunk-TCLGNUY3.js";import"./chunk-BOEJ6BOO.js";import"./chunk-UQVJ3SMB.js";import"./chunk-OH7LKXKX.js";import"./chunk-3Q4CNGQ4.js";export{r as Experiments,o as useExperiments};

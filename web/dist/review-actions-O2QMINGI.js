@@ -1,1 +1,0 @@
-import{a as o,b as r}from"./chunk-4DN7QLL3.js";import"./chunk-YIT7ZSOQ.js";import"./chunk-TCLGNUY3.js";import"./chunk-HYE32CX2.js";import"./chunk-5MOOOJ6X.js";import"./chunk-BOEJ6BOO.js";import"./chunk-UQVJ3SMB.js";import"./chunk-OH7LKXKX.js";import"./chunk-3Q4CNGQ4.js";export{r as ReviewActions,o as confirmCancel};

@@ -1,1 +1,0 @@
-import{a as o,b as r,c as m}from"./chunk-HYE32CX2.js";import"./chunk-5MOOOJ6X.js";import"./chunk-BOEJ6BOO.js";import"./chunk-UQVJ3SMB.js";import"./chunk-OH7LKXKX.js";import"./chunk-3Q4CNGQ4.js";export{o as editActions,r as editAlternative,m as unblockActions};

@@ -304,8 +304,11 @@ sdk-browser: build package-browser ## Lint the browser SDK, and test the packed 
 	tools/package/lint.sh bin/browser/hoistflags-browser.tgz
 	cd sdk/browser && npm run lint && HOIST_BINARY=$(abspath $(BIN)) npm test
 
-.PHONY: page-rollouts
-page-rollouts: build package-browser ## Roll out broken and healthy features of React and Vue pages in Chromium; takes five to ten minutes
+.PHONY: page-nextjs page-rollouts
+page-nextjs: build package-browser ## Check in Chromium which errors a production build of Next.js reports
+	cd sdk/browser && HOIST_BINARY=$(abspath $(BIN)) node --test-reporter=spec test/nextjs.test.mjs
+
+page-rollouts: build package-browser ## Roll out broken and healthy features of React, Next.js, Vue and Angular pages in Chromium; takes about ten minutes
 	cd sdk/browser && HOIST_BINARY=$(abspath $(BIN)) node --test-reporter=spec test/rollouts.test.mjs
 
 # C1 and the serial collector start Maven in about half the time.

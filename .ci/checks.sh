@@ -40,6 +40,7 @@ check sdk-python      always  sdk  hoist,python3                       make_targ
 check sdk-browser     always  sdk  hoist,debian,npm,chromium           make_target sdk-browser
 check same-answers    always  sdk  npm,python3                         make_target same-answers
 check sdk-nextjs      changed sdk  hoist,npm                           make_target sdk-nextjs
+check page-nextjs     changed sdk  hoist,debian,npm,chromium           make_target page-nextjs
 check sdk-releases    always  sdk  hoist,npm,python3                   make_target sdk-releases
 check frameworks      always  sdk  hoist,npm,python3,mvn               make_target frameworks
 check checkweb        always  sdk  hoist,servers,npm,python3,chromium  make_slow_target checkweb -o web
@@ -96,6 +97,7 @@ paths sdk-python    sdk/python sdk/spec examples/python-service
 paths sdk-browser   sdk/browser
 paths importers     conformance/engines internal/importer
 paths sdk-nextjs    examples/nextjs-app sdk/node/test/nextjs.ts
+paths page-nextjs   examples/nextjs-app/package.json sdk/browser/src/{caught-errors,errors,react}.ts 'sdk/browser/test/*nextjs*'
 paths frameworks    sdk/frameworks sdk/node/src/middleware.ts sdk/python/src/hoistflags/_{asgi,middleware,wsgi}.py 'sdk/java/*/HoistFilter.java' \
 	sdk/java/spring-boot-starter docs/guides/sdk-{go,java,node,python}.md
 paths contract      sdk/contract examples/cluster/haproxy.cfg

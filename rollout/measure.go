@@ -111,6 +111,7 @@ func (s Sources) measureMetric(
 	}
 	if spec.Outcomes != nil {
 		out.Measurement, out.Reference = measureOutcomes(r, spec, now), outcomesReference(r, spec)
+		withholdIfBlind(findBlindness(r, spec), &out.Measurement)
 	} else {
 		query(spec, 0, out)
 		excludePreviousAttempt(r, predecessor, spec, now, query, out)

@@ -36,6 +36,7 @@ func (s *session) measure(q metricKey, r, predecessor *model.Rollout, run *model
 		} else if spec.Outcomes != nil {
 			s.withholdDuringCrashes(q.objectKey, r, spec, s.readRequestHealth(q.objectKey, r), &out.Measurement)
 		}
+		s.notifyOfBlindness(q.objectKey, r, spec, &out.Measurement)
 		s.warnOfDoubtfulPass(q.objectKey, r, spec, &out.Measurement)
 		return out
 	}

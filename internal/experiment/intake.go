@@ -7,6 +7,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/hoistflags/hoist/fsm/definitions/pageerrors"
 	"github.com/hoistflags/hoist/fsm/model"
 	"github.com/hoistflags/hoist/internal/experiment/outcomes"
 )
@@ -28,6 +29,9 @@ func intakeText(in *model.Intake, metric int) string {
 	}
 	var reasons []string
 	for _, r := range in.Rejected {
+		if pageerrors.IsMutedReason(r.Reason) {
+			continue
+		}
 		reason := fmt.Sprintf("%d %s", r.Events, r.Reason)
 		if r.Event != "" {
 			reason += fmt.Sprintf(" (of all their names, %q is nearest to %q)", r.Event, r.Nearest)

@@ -217,6 +217,7 @@ func (in *ingestion) addExposure(e *Exposure) {
 			deduplicated: in.deduplicated,
 			assigned:     age != labelOfEarlierWeight && (s.assignedAtWeight(id, arm) || in.c.skipAssignmentCheck && s.weight != nil),
 		})
+		in.countMuted(s, e, arm)
 		in.exportExposure(s, e, at)
 	}
 }

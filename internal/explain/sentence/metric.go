@@ -160,7 +160,8 @@ func (m metric) describesItself() bool {
 	if pageerrors.Is(m.spec) {
 		return m.verdict() == model.VerdictUndecided && m.newest().Detail != ""
 	}
-	return m.spec.Outcomes != nil && reasons.Of(m.Newest()).Crashes
+	why := reasons.Of(m.Newest())
+	return m.spec.Outcomes != nil && (why.Crashes || why.Blind)
 }
 
 // describeRequests returns the comparisons of the variants' requests and pages, or what they wait for. It returns "" if there is none.

@@ -20,6 +20,7 @@ const (
 	WaitingUntil      = "waiting until "                                    // a semicolon ends the description of the wait
 	Crashing          = "The rollout waits because of repeated crashes of " // the application follows
 	LostProcesses     = "The rollout waits for processes of "               // likewise
+	Blind             = "The check cannot pass, because "
 )
 
 // The wordings that can be anywhere in a detail. They must not change either.
@@ -46,6 +47,7 @@ type Reasons struct {
 	Worsened      bool // an outcomes metric at 100 % is much worse than that value
 	Doubtful      bool // a success may be wrong, because the conditions were applied to another value than the plan intends
 	Crashes       bool // processes of an application have crashed, or may have
+	Blind         bool // an outcomes metric could not have failed
 
 	ImposedWait string // the end and the subject of a wait that hoist imposes, or ""
 	MarginUsers string // the users that an outcomes metric has and needs for its margin, as in "90 users, and needs about 40 more", or ""
@@ -73,6 +75,7 @@ func Of(m *model.Measurement) Reasons {
 		Worsened:      startsWith(rolloutrule.WorsenedPrefix),
 		Doubtful:      contains(PathIgnored) || contains(HTMLEvaluated) || contains(UnpairedSeries),
 		Crashes:       startsWith(Crashing) || startsWith(LostProcesses),
+		Blind:         startsWith(Blind),
 	}
 	if rest, ok := strings.CutPrefix(m.Detail, WaitingUntil); ok {
 		r.ImposedWait, _, _ = strings.Cut(rest, ";")

@@ -11,8 +11,8 @@ const BATCH_LENGTH = 16_000;
 
 /** Results that show a fault in the application. Servers send no detail for them to client tokens. */
 const REMEDIES: Record<string, string> = {
-  no_unit: "an experiment on this event splits by an attribute that is missing from the context or the option units",
-  wrong_variant: "evaluate the bootstrap flags for the same context as the page's",
+  no_unit: "an experiment splits by an attribute that is missing from the context or the option units",
+  wrong_variant: "evaluate the bootstrap flags for the page's context",
   bad_value: "the value is too large, or negative",
   bad_attribute: "check the values of exposureAttributes",
 };
@@ -85,7 +85,7 @@ export class Sender {
         this.#inFlight.add(key);
       } catch {
         this.#store.delete(key);
-        this.#config.warn("a damaged event in localStorage was dropped");
+        this.#config.warn("a damaged event was dropped");
       }
       if ((length += json.length) > BATCH_LENGTH) break;
     }

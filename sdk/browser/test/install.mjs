@@ -19,12 +19,12 @@ export async function bundle(file, options) {
   return (await build({ ...common, entryPoints: [file], ...options })).outputFiles[0].text;
 }
 
-/** Fills the project with the SDK, the example, the manual's snippets, the test pages, and further development dependencies. */
+/** Fills the project with the SDK, the example, the manual's snippets, the test pages, and what further arguments of `npm install` name. */
 export async function install(...further) {
   const { devDependencies } = JSON.parse(read("sdk/browser/package.json"));
   const packed = join(repository, "bin/browser/hoistflags-browser.tgz");
-  const names = ["@openfeature/core", "@openfeature/web-sdk", "@openfeature/react-sdk", "react", "react-dom", ...further];
-  const packages = [packed, ...names.map((name) => `${name}@${devDependencies[name]}`)];
+  const names = ["@openfeature/core", "@openfeature/web-sdk", "@openfeature/react-sdk", "react", "react-dom"];
+  const packages = [packed, ...names.map((name) => `${name}@${devDependencies[name]}`), ...further];
   await run("npm", ["install", "--prefix", project, "--no-audit", "--no-fund", "--prefer-offline", ...packages]);
 
   const snippets = [...read("docs/guides/sdk-browser.md").matchAll(/```jsx?\n(.*?)```/gs)].map((match) => match[1]);

@@ -1,0 +1,99 @@
+// Builds the pages of the folder frameworks for production, with the packed SDK and the guide's snippets, and visits them.
+/* global window */
+import { spawn } from "node:child_process";
+import { once } from "node:events";
+import { cpSync, writeFileSync } from "node:fs";
+import { join } from "node:path";
+import { bundle, project, read, repository, run } from "./install.mjs";
+import { until } from "./servers.mjs";
+
+const folder = "sdk/browser/test/frameworks";
+const dependenciesOf = (path) => JSON.parse(read(`${path}/package.json`)).dependencies;
+const specifiers = Object.entries(dependenciesOf(folder)).map(([name, version]) => `${name}@${version}`);
+
+/** The arguments of `install` for bundlePages and startNext. react-dom 18 would reject React 19 as its peer. */
+export const packages = { pages: ["--legacy-peer-deps", ...specifiers], next: [`next@${dependenciesOf("examples/nextjs-app").next}`] };
+
+/** Returns classic scripts by the name of their framework. */
+export async function bundlePages() {
+  cpSync(join(repository, folder), join(project, "frameworks"), { recursive: true });
+  const snippets = [...read("docs/guides/sdk-browser.md").matchAll(/```[jt]s\n(.*?)```/gs)].map((match) => match[1]);
+  for (const [file, module] of Object.entries({ "guide-vue.js": "'vue'", "guide-angular.ts": "'@angular/core'" })) {
+    const snippet = snippets.find((text) => text.includes(module));
+    writeFileSync(join(project, "frameworks", file), snippet);
+  }
+  const production = {
+    format: "iife",
+    minify: true,
+    define: { "process.env.NODE_ENV": '"production"' },
+    tsconfigRaw: { compilerOptions: { experimentalDecorators: true } },
+  };
+  const react18 = { alias: { react: "react-18", "react-dom": "react-dom-18" } };
+  const pages = [
+    ["plain", "plain.js"],
+    ["react", "react.jsx"],
+    ["react-18", "react.jsx", react18],
+    ["vue", "vue.js"],
+    ["angular", "angular.ts"],
+  ];
+  const build = async ([name, file, options]) => [name, await bundle(`frameworks/${file}`, { ...production, ...options })];
+  return Object.fromEntries(await Promise.all(pages.map(build)));
+}
+
+/** Builds and starts the Next.js application. `pathOf` returns the path and query of a visit. */
+export async function startNext() {
+  cpSync(join(repository, folder, "nextjs"), project, { recursive: true });
+  const [next, env] = [join(project, "node_modules/next/dist/bin/next"), { ...process.env, NEXT_TELEMETRY_DISABLED: "1" }];
+  await run(process.execPath, [next, "build"], { env });
+  const child = spawn(process.execPath, [next, "start", "--hostname", "127.0.0.1", "--port", "0"], { cwd: project, env });
+  const exited = once(child, "exit");
+  let log = "";
+  for (const stream of [child.stdout, child.stderr]) stream.on("data", (chunk) => (log += chunk));
+  const [, port] = await until(() => log.includes("Ready") && /127\.0\.0\.1:(\d+)/.exec(log));
+  const pathOf = ({ flag, fault = "", ...settings }) =>
+    `/${Buffer.from(JSON.stringify(settings)).toString("base64url")}?${new URLSearchParams({ flag, fault })}`;
+  return { port, pathOf, stop: () => (child.kill("SIGKILL"), exited) };
+}
+
+/** Creates the flag checkout with an experiment, so that pages report exposures. Returns a user of its variant on, and that user's flags. */
+export async function prepareFlag(hoist, token) {
+  await hoist.cli("flag create checkout --default off --enabled --client-visible");
+  await hoist.cli("metric put sales --event purchase --kind count");
+  await hoist.cli("experiment create checkout --flag checkout --split off,on --metric sales");
+  await hoist.cli("experiment start checkout");
+  const headers = { authorization: `Bearer ${token}`, "content-type": "application/json" };
+  for (let i = 0; ; i++) {
+    const body = JSON.stringify({ context: { targetingKey: `user-${i}` } });
+    const { flags } = await (await fetch(`${hoist.addr}/ofrep/v1/evaluate/flags`, { method: "POST", headers, body })).json();
+    if (flags[0].value) return { user: `user-${i}`, bootstrap: { flags } };
+  }
+}
+
+/** Opens a page until `isDone` resolves. Returns what it has reported: "exposed", "error", and the values of hoist.muted. */
+export async function collectReports(browser, url, isDone) {
+  const page = await browser.newPage();
+  const reports = new Set();
+  page.on("request", (request) => {
+    const { exposures = [], outcomes = [] } = (request.url().endsWith("/api/v1/events") && request.postDataJSON()) || {};
+    for (const { attributes } of exposures) reports.add(attributes["hoist.muted"] ?? "exposed");
+    if (outcomes.some(({ event }) => event === "hoist.error")) reports.add("error");
+  });
+  try {
+    await page.goto(url);
+    await isDone(page, reports);
+    await page.evaluate(async () => {
+      for (let task = 0; task < 3; task++) await new Promise((resolve) => setTimeout(resolve)); // rejections are announced in later tasks
+      await window.OpenFeature.close();
+    });
+    await until(() => reports.has("exposed"));
+    return [...reports].sort();
+  } finally {
+    await page.close();
+  }
+}
+
+/** Returns an `isDone` for collectReports. */
+export const reaches = (place) => (page) => until(() => page.evaluate((place) => window.reached?.includes(place), place));
+
+/** Returns an `isDone` for collectReports. */
+export const reports = (kind) => (_, reported) => until(() => reported.has(kind));

@@ -1,0 +1,11 @@
+import { OpenFeature, ProviderEvents } from "@openfeature/web-sdk";
+import { flag, reach } from "./feature.js";
+import "./provider.js";
+
+const flags = OpenFeature.getClient();
+flags.addHandler(ProviderEvents.Ready, () => {
+  if (!flags.getBooleanValue(flag, false)) return;
+  reach("handler");
+  window.onFeature?.();
+  void Promise.resolve().then(() => (reach("promise"), reach("end")));
+});

@@ -1,0 +1,38 @@
+// The feature renders, is clicked, and navigates to a route with a loader and a boundary of its own. The router mounts late.
+import { OpenFeature } from "@openfeature/web-sdk";
+import { useBooleanFlagValue } from "@openfeature/react-sdk";
+import { Flags } from "hoistflags-browser/react";
+import { useEffect, useState } from "react";
+import { createRoot } from "react-dom/client";
+import { createMemoryRouter, RouterProvider, useNavigate } from "react-router";
+import { context, flag, options, reach } from "./feature.js";
+
+function Feature() {
+  const navigate = useNavigate();
+  useEffect(() => void setTimeout(() => document.querySelector("button")?.click()), []);
+  return <button onClick={() => (reach("click"), navigate("/cart"))}>{reach("render")}</button>;
+}
+
+function loader() {
+  reach("loader");
+  throw new Response("", { status: 404 });
+}
+
+const Checkout = () => (useBooleanFlagValue(flag, false) ? <Feature /> : "old");
+const router = createMemoryRouter([
+  { path: "/", Component: Checkout, ErrorBoundary: () => "sorry" },
+  { path: "/cart", loader, ErrorBoundary: () => reach("end") },
+]);
+
+function App() {
+  const [isSignedIn, setSignedIn] = useState(false);
+  useEffect(() => void setTimeout(() => setSignedIn(true), 20), []);
+  return isSignedIn && <RouterProvider router={router} />;
+}
+
+window.OpenFeature = OpenFeature;
+createRoot(document.getElementById("root")).render(
+  <Flags {...options} context={context}>
+    <App />
+  </Flags>,
+);

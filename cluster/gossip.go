@@ -48,6 +48,8 @@ type gossip struct {
 	mu      sync.Mutex
 	members map[string]gossipMember // by server ID, including dead servers
 	own     gossipMeta              // the last published metadata
+
+	conflictAt time.Time // when another server last listed this server at another address
 }
 
 // openGossip starts gossip. It fails if this server's metadata exceeds memberlist's size limit.
@@ -265,9 +267,24 @@ func (g *gossip) checkSameCluster(peer *memberlist.Node) error {
 
 // NotifyConflict implements memberlist.ConflictDelegate.
 func (g *gossip) NotifyConflict(existing, other *memberlist.Node) {
+	if existing.Name == g.node.id() {
+		g.mu.Lock()
+		g.conflictAt = time.Now()
+		g.mu.Unlock()
+	}
 	g.node.network.LogRejection(existing.Name,
-		fmt.Sprintf("server id %s is used at %s and at %s: was a data directory copied? Empty one of them",
+		fmt.Sprintf("server id %s is known at %s and appears at %s: if it has restarted at a new address, this ends by itself; "+
+			"if this lasts for minutes and both servers run, a data directory was copied, so empty one of them",
 			existing.Name, existing.Address(), other.Address()))
+}
+
+// mayBeListedElsewhere reports whether the other servers may still have this server's previous address. They accept a new address only
+// after
+// they have declared the old one dead.
+func (g *gossip) mayBeListedElsewhere() bool {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	return time.Since(g.conflictAt) < time.Minute
 }
 
 // all returns every server ever seen, sorted by ID. That includes this server and dead ones.

@@ -87,6 +87,9 @@ func (j *joiner) maintainGossip() {
 		if len(alive) > 0 && j.node.cfg.Store.State().Epoch() == "" {
 			lost = slices.Concat(lost, j.unreachedSeeds()) // bootstrapping may need these servers
 		}
+		if j.node.gossip.mayBeListedElsewhere() { // memberlist would repeat the exchange only every 30 s
+			lost, pause = slices.Concat(lost, alive), minContactBackoff
+		}
 		switch {
 		case len(alive) > 0 && len(lost) == 0:
 			pause, next = minContactBackoff, time.Now()

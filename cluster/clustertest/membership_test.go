@@ -476,3 +476,20 @@ func TestPollServers_DetectsDeadServerImmediately(t *testing.T) {
 		}
 	})
 }
+
+func TestMembership_AcceptsServerThatReturnsAtOnceAtNewAddress(t *testing.T) {
+	for range 5 { // the periodic exchange of memberlist comes at a random time
+		synctest.Test(t, func(t *testing.T) {
+			c := clustertest.Start(t, clustertest.Options{Logger: testLogger()})
+			leader := c.WaitLeader()
+			c.WaitQuiet()
+			moved := otherMembers(c, leader)[0]
+			c.Crash(moved)
+			c.Move(moved)
+			c.Restart(moved)
+			receipt, err := leader.Node().Propose(t.Context(), putFlagProposal(t, "a"))
+			require.NoError(t, err)
+			c.Wait("the server to catch up", 20*time.Second, func() bool { return moved.State().Index() >= receipt.Revision })
+		})
+	}
+}

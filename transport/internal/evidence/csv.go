@@ -24,17 +24,20 @@ const (
 const byteOrderMark = "\ufeff"
 
 var header = []string{
-	"seq", "time", "environment", "action", "target", "flag", "changes", "author", "approvers", "title", "reason", "cause", "review",
+	"seq", "time_utc", "environment", "action", "target", "flag", "changes", "author", "approvers", "title", "reason", "cause", "review",
 	"change_request", "actor", "actor_kind", "actor_email", "token_id", "revision", "request_id", "correlation_id", "before_digest",
 	"after_digest", "hash", "tenant",
 }
 
+// cellTime has no "T" and no "Z", with which spreadsheets would read it as text.
+const cellTime = "2006-01-02 15:04:05.000"
+
 func cellsOf(event *model.Audit, e *Evidence) []string {
 	cells := []string{
-		strconv.FormatUint(event.Seq, 10), formatTime(event.At), event.Environment, event.Verb, event.Target, e.Flag,
-		strings.Join(e.Changes, "; "), strings.Join(e.Authors, ", "), strings.Join(e.Approvers, ", "), e.Title, e.Reason, e.Cause, e.Review,
-		e.ChangeID, ActorName(event.Actor), event.Actor.Kind, event.Actor.Email, event.Actor.Token, strconv.FormatUint(event.Index, 10),
-		event.RequestID, event.Correlation, event.Before, event.After, event.Hash, event.Tenant,
+		strconv.FormatUint(event.Seq, 10), time.UnixMilli(event.At).UTC().Format(cellTime), event.Environment, event.Verb, event.Target,
+		e.Flag, strings.Join(e.Changes, "; "), strings.Join(e.Authors, ", "), strings.Join(e.Approvers, ", "), e.Title, e.Reason, e.Cause,
+		e.Review, e.ChangeID, ActorName(event.Actor), event.Actor.Kind, event.Actor.Email, event.Actor.Token,
+		strconv.FormatUint(event.Index, 10), event.RequestID, event.Correlation, event.Before, event.After, event.Hash, event.Tenant,
 	}
 	for i, text := range cells {
 		cells[i] = asText(text)

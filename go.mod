@@ -36,6 +36,8 @@ require (
 	github.com/go-json-experiment/json v0.0.0-20260820222146-c27c302e5fc3
 	github.com/google/uuid v1.6.0
 	github.com/hashicorp/go-hclog v1.6.3
+	// memberlist 0.7 and raft 1.8 need hashicorp/go-metrics 0.7, which lacks the package compat that raft-boltdb 2.3.1 imports. When they can
+	// be updated, move library_metrics.go from armon/go-metrics to that module too, or the raft_* and memberlist_* metrics disappear.
 	github.com/hashicorp/memberlist v0.6.0
 	github.com/hashicorp/raft v1.7.3
 	github.com/hashicorp/raft-boltdb/v2 v2.3.1

@@ -72,6 +72,7 @@ func TestPython_CountsRequests(t *testing.T) {
 			"ignored":        {status: 200, kind: healthy},
 			"commit-failed":  {status: 500, kind: failed},
 			"invalid-result": {status: 500, kind: failed},
+			"large-result":   {status: 500, kind: failed},
 		}, celeryHandlers),
 	})
 }

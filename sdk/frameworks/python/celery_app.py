@@ -3,6 +3,7 @@
 import os
 import signal
 import sqlite3
+import sys
 import threading
 import time
 from contextlib import ExitStack, closing
@@ -10,6 +11,7 @@ from typing import Any
 from wsgiref.simple_server import make_server
 
 from celery import Celery, Task, signals
+from celery.backends.filesystem import FilesystemBackend
 from celery.exceptions import Ignore
 
 from cases import evaluate, flags
@@ -24,12 +26,19 @@ def begin_job(task: Task, **_: object) -> None:
 @signals.task_postrun.connect
 def end_job(task: Task, state: str | None, **_: object) -> None:
     with task.request.hoist_job:
-        if state not in ("SUCCESS", "IGNORED"):
+        if state not in ("SUCCESS", "IGNORED") or sys.exc_info()[1]:  # set if the result could not be stored
             flags.fail_request()
 
 
+class LimitedBackend(FilesystemBackend):
+    def set(self, key: bytes, value: Any) -> None:
+        if len(value) > 100_000:
+            raise ValueError("the value is too large")
+        super().set(key, value)
+
+
 app = Celery("shop")
-app.conf.update(broker_url="memory://", result_backend=f"file://{os.environ['RESULTS']}")
+app.conf.update(broker_url="memory://", result_backend=f"celery_app:LimitedBackend+file://{os.environ['RESULTS']}")
 
 
 @app.task(bind=True)
@@ -46,6 +55,8 @@ def run_case(task: Task, name: str) -> object:
         raise Ignore
     if name == "commit-failed":
         violate_deferred_constraint()
+    if name == "large-result":
+        return "x" * 200_000
     return object() if name == "invalid-result" else None
 
 

@@ -1,6 +1,7 @@
 package rollout_test
 
 import (
+	"errors"
 	"fmt"
 	"testing"
 	"time"
@@ -12,6 +13,7 @@ import (
 	"github.com/hoistflags/hoist/fsm"
 	"github.com/hoistflags/hoist/fsm/model"
 	"github.com/hoistflags/hoist/internal/explain/sentence"
+	"github.com/hoistflags/hoist/rollout"
 )
 
 // writeTimeout writes the config timeout, and returns its guard after two measurements.
@@ -209,5 +211,22 @@ func TestGuard_DoesNotRememberWriteJustAfterMitigation(t *testing.T) {
 		w.writeTimeout("20s", "", 0.2)
 		w.advanceTime(time.Minute)
 		assert.Equal(t, model.GuardInconclusive, w.guards()[0].Status, "the partial repair stays")
+	})
+}
+
+func TestGuard_NamesFailedQueriesWhenItPasses(t *testing.T) {
+	withController(t, func(w *world) {
+		w.guardAllWritesForOneMinute("webhook:unread")
+		w.holdRatio(0)
+		w.writeTimeout("1ms", "", 0)
+		w.setMetricProvider(func(rollout.Query) (rollout.Response, error) { return rollout.Response{}, errors.New("bad query") })
+		w.advanceTime(12 * time.Second)
+		w.holdRatio(0)
+		g := w.guards()[0]
+		require.Equal(t, model.GuardPassed, g.Status)
+		for _, text := range []string{g.Reason, sentence.Guard(g)} {
+			assert.Regexp(t, `but \d+ of \d+ queries of errors failed`, text)
+			assert.NotContains(t, text, "stayed healthy")
+		}
 	})
 }

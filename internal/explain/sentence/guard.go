@@ -2,7 +2,9 @@ package sentence
 
 import (
 	"cmp"
+	"fmt"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/hoistflags/hoist/evaluator/message"
@@ -64,6 +66,8 @@ func describeGuardStatus(g *model.Guard) string {
 		return "The change was reverted, but is not remembered as having failed: " + reason + "."
 	case g.Status == model.GuardRunning:
 		return join(GuardStarted(g), GuardExcused(g), guardMetrics(g).describe())
+	case g.Status == model.GuardPassed && GuardGaps(g) != "":
+		return join("The metrics were healthy at the end, so the change stays, but "+GuardGaps(g)+".", GuardExcused(g))
 	case g.Status == model.GuardPassed && hasFailedMeasurements(g):
 		return join("The metrics were healthy at the end, so the change stays.", GuardExcused(g))
 	case g.Status == model.GuardPassed:
@@ -92,6 +96,21 @@ func describeGuardStatus(g *model.Guard) string {
 		return join("The change stays unverified.", GuardExcused(g), guardMetrics(g).describe())
 	}
 	return "The change stays unverified: " + reason + "."
+}
+
+// GuardGaps describes the measurements of a guard's deciding metrics that had no result, in lower case. It returns "" if there were none.
+func GuardGaps(g *model.Guard) string {
+	var gaps []string
+	for i := range g.Metrics {
+		s := &g.Metrics[i].State
+		if s.Errors > 0 && !s.DryRun {
+			gaps = append(gaps, fmt.Sprintf("%d of %d queries of %s failed", s.Errors, s.Total(), s.Name))
+		}
+		if s.NoData > 0 && !s.DryRun {
+			gaps = append(gaps, fmt.Sprintf("%d of %d queries of %s had no data", s.NoData, s.Total(), s.Name))
+		}
+	}
+	return strings.Join(gaps, ", and ")
 }
 
 // GuardAccepted describes the acceptance of a guard's write.

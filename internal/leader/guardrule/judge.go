@@ -131,7 +131,16 @@ func concludeWithoutFailure(v *verdict.Guard, result *model.Guard) {
 	v.Status = result.Status
 	v.Reason = cmp.Or(otherFailureReason(result), result.Reason)
 	v.Failing = unrefutedFailures(result)
+	if gaps := sentence.GuardGaps(result); gaps != "" && v.Status == model.GuardPassed {
+		if v.Reason == result.Reason && !slices.ContainsFunc(result.Metrics, hasFailedMeasurement) {
+			v.Reason = "the metrics were healthy at the end, but " + gaps
+		} else {
+			v.Reason += "; " + gaps
+		}
+	}
 }
+
+func hasFailedMeasurement(m model.GuardMetric) bool { return !m.State.DryRun && m.State.Failed > 0 }
 
 // unrefutedFailures returns the indexes of the metrics whose whole window fails at the end of a guard, while the time since the write has
 // too little data for a result. They make the write failing and still live.

@@ -33,6 +33,7 @@ func Check(p *model.Plan) evaluator.Problems {
 	}
 	for at, m := range p.MetricsAt() {
 		problems = append(problems, checkQuery(at, p, m)...)
+		problems = append(problems, checkDefault(at, p, m)...)
 		if m.Outcomes != nil && condition.ComparesStable(m) {
 			problems = append(problems, evaluator.Problem{
 				Field:   at,
@@ -58,6 +59,24 @@ func Check(p *model.Plan) evaluator.Problems {
 		}
 	}
 	return problems
+}
+
+// checkDefault rejects a deciding metric whose query has a default that keeps it from waiting for data.
+func checkDefault(at string, p *model.Plan, m *model.Metric) evaluator.Problems {
+	var query string
+	switch {
+	case m.NoData == model.NoDataPass || m.NoData == model.NoDataEvaluate || p.DryRun(m.Name):
+		return nil
+	case m.Prometheus != nil:
+		query, at = m.Prometheus.Query, at+"/prometheus/query"
+	case m.BurnRate != nil:
+		query, at = m.BurnRate.Total, at+"/burnRate/total"
+	}
+	if !condition.HasDefault(query) {
+		return nil
+	}
+	return model.ProblemAt(at, "plan.query", "the query has a value even without any data, so it could pass unmeasured; "+
+		"write `or vector(0)` only after the errors of a ratio, or accept that with noData: pass")
 }
 
 // checkQuery validates the query and the conditions of a metric or a gate.

@@ -102,3 +102,23 @@ func TestCheck_TimePlaceholdersApplyOnlyToWebRequests(t *testing.T) {
 		`interval: 5s, failureCondition: "result[0] > 1", prometheus: {address: "http://p/{{time.zone}}", query: "{{args.cohort}}"}`)))
 	assert.NoError(t, err)
 }
+
+func TestCheck_RejectsQueryWithValueWithoutData(t *testing.T) {
+	const limit, prometheus = `failureCondition: "result[0] > 1", `, `address: "http://p", `
+	for metric, isRejected := range map[string]bool{
+		limit + `prometheus: {` + prometheus + `query: "(e / r) or vector(0)"}`:                                    true,
+		limit + `prometheus: {` + prometheus + `query: "sum(e) or vector(0)"}`:                                     true,
+		limit + `noData: pass, prometheus: {` + prometheus + `query: "sum(e) or vector(0)"}`:                       false,
+		limit + `prometheus: {` + prometheus + `query: "(e or vector(0)) / r"}`:                                    false,
+		`burnRate: {` + prometheus + `objective: 0.99, bad: "e[{{window}}]", total: "r[{{window}}] or vector(1)"}`: true,
+		`burnRate: {` + prometheus + `objective: 0.99, bad: "e[{{window}}] or vector(0)", total: "r[{{window}}]"}`: false,
+	} {
+		_, err := rollout.ParsePlan([]byte(`{name: p, flag: f, target: {variant: "on"}, steps: [{setWeight: 50}, {hold: 1m}],
+			analysis: {background: {metrics: [{name: m, interval: 1s, scope: global, ` + metric + `}]}}}`))
+		if isRejected {
+			require.ErrorContains(t, err, "could pass unmeasured", metric)
+		} else {
+			require.NoError(t, err, metric)
+		}
+	}
+}

@@ -6,6 +6,7 @@ import (
 	"sync"
 
 	"github.com/hoistflags/hoist/fsm/model"
+	"github.com/hoistflags/hoist/internal/format/reasons"
 	"github.com/hoistflags/hoist/rollout/internal/condition"
 )
 
@@ -16,8 +17,8 @@ import (
 // The candidate usually has no data before the start, so a query that selects a variant is also sent for the stable variant.
 // Measurement.Stable is empty unless that variant has data.
 //
-// Missing data has the verdict VerdictNoData whatever the metric's noData setting, unless its conditions evaluate it. The results omit the
-// raw responses.
+// Missing data has the verdict VerdictNoData whatever the metric's noData setting, unless its conditions evaluate it. An error of either
+// query has the verdict VerdictError, even if the source reports it with a successful status. The results omit the raw responses.
 func (s Sources) Probe(ctx context.Context, environment string, r *model.Rollout, metrics []*model.Metric) []model.MetricMeasured {
 	results := make([]model.MetricMeasured, len(metrics))
 	var all sync.WaitGroup
@@ -31,6 +32,8 @@ func (s Sources) Probe(ctx context.Context, environment string, r *model.Rollout
 			out.Index, out.Raw, out.StableRaw = i, nil, nil
 			hasCondition := spec.BurnRate != nil || spec.SuccessCondition+spec.FailureCondition != ""
 			switch m := &out.Measurement; {
+			case m.Verdict == model.VerdictNoData && reasons.Of(m).SourceError:
+				m.Verdict = model.VerdictError
 			case !hasCondition && m.Verdict == model.VerdictNoData: // a gate without a condition only needs a response
 				m.Verdict, m.Detail = model.VerdictSuccessful, ""
 			case hasCondition && (m.Verdict == model.VerdictNoData || m.Verdict != model.VerdictError && m.Stable == ""):
@@ -55,7 +58,8 @@ func (s Sources) probeStable(ctx context.Context, environment string, r *model.R
 	var measured model.MetricMeasured
 	s.measureMetric(ctx, environment, &trial, nil, &spec, &measured)
 	switch stable := measured.Measurement; {
-	case stable.Verdict == model.VerdictError:
+	case stable.Verdict == model.VerdictError || stable.Verdict == model.VerdictNoData && reasons.Of(&stable).SourceError:
+		into.Verdict = model.VerdictError
 		into.Detail = strings.TrimPrefix(into.Detail+"; the query of the stable variant failed: "+stable.Detail, "; ")
 	case stable.Verdict != model.VerdictNoData:
 		into.Stable, into.StableUnhealthy = stable.Value, stable.Verdict == model.VerdictFailed && !condition.ComparesStable(&spec)

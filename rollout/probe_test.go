@@ -3,6 +3,7 @@ package rollout_test
 import (
 	"context"
 	"errors"
+	"strings"
 	"sync"
 	"testing"
 
@@ -68,7 +69,11 @@ func TestSources_ProbeMeasuresStableVariant(t *testing.T) {
 	} {
 		metrics := []*model.Metric{{FailureCondition: c.condition, Web: &model.Web{URL: "http://" + c.url}}}
 		got := rollout.Sources{Web: &probedSource{}}.Probe(t.Context(), "dev", r, metrics)[0].Measurement
-		require.Equal(t, model.VerdictNoData, got.Verdict, c)
+		want := model.VerdictNoData
+		if strings.HasPrefix(c.url, "broken") {
+			want = model.VerdictError
+		}
+		require.Equal(t, want, got.Verdict, c)
 		require.Equal(t, c.stable, got.Stable, c)
 		require.Equal(t, c.unhealthy, got.StableUnhealthy, c)
 		require.Regexp(t, c.detail, got.Detail, c)

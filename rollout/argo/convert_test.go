@@ -162,7 +162,7 @@ metadata: {name: errors}
 spec:
   args: [{name: window, value: 1m}, {name: hash}]
   metrics: [{name: error-rate, interval: 30s, successCondition: "len(result) == 0 || result[0] < 0.05",
-    provider: {prometheus: {address: "http://p", query: 'errors{hash="{{args.hash}}"}[{{args.window}}]'}}}]
+    provider: {prometheus: {address: "http://p/{{args.hash}}", query: 'errors{v="{{args.cohort}}"}[{{args.window}}]'}}}]
 ---
 kind: AnalysisTemplate
 metadata: {name: latency}
@@ -229,13 +229,13 @@ func TestConvert_LenientDropsPodSettings(t *testing.T) {
 	}
 }
 
-// A query that selected pods is empty until a label contains the variant, and an empty result must not pass.
+// Outside a query, the variant replaces the hash. An empty result must not pass.
 func TestConvert_ReplacesPodTemplateHash(t *testing.T) {
 	steps := backgroundAnalysisYAML + "      steps: [{setWeight: 5}, {pause: {}}, {setWeight: 50}, {pause: {}}]"
 	plan, notes, err := convertCanaryWithSampleTemplates(t, steps, nil)
 	require.NoError(t, err)
 	m := plan.Analysis.Background.Metrics[0]
-	require.Equal(t, `errors{hash="{{args.candidate}}"}[1m]`, m.Prometheus.Query)
+	require.Equal(t, "http://p/{{args.candidate}}", m.Prometheus.Address)
 	require.Equal(t, model.NoDataWait, m.NoData)
 	require.Contains(t, notes, "hash was a pod template hash and is now the name of the new variant")
 	require.Contains(t, notes, "metric error-rate evaluated empty results in Argo; it now waits for data")

@@ -20,15 +20,14 @@ func (c *converter) template(spec field, arguments []field, whole string) (out [
 	spec.checkFields([]string{"args", "metrics", "templates", "dryRun", "measurementRetention"}, nil)
 	args, hashes := c.arguments(arguments, whole)
 	for _, m := range spec.get("metrics").items() {
-		out = append(out, c.metric(m, args))
+		out = append(out, c.metric(m, args, hashes))
 	}
 	for _, name := range slices.Sorted(maps.Keys(args)) {
 		switch used := usesArgument(whole, name); {
 		case !used:
 			c.note("no metric uses the argument %s", name)
 		case hashes[name] != "":
-			c.note("%s was a pod template hash and is now the name of the %s variant; the label that queries select must contain that name",
-				name, hashes[name])
+			c.note("%s was a pod template hash and is now the name of the %s variant", name, hashes[name])
 		}
 	}
 	return out
@@ -109,7 +108,7 @@ func (c *converter) fieldRef(path string) string {
 }
 
 // metric converts one metric. An entry of Input.Providers may replace its provider and other fields.
-func (c *converter) metric(f field, args map[string]string) model.Metric {
+func (c *converter) metric(f field, args, hashes map[string]string) model.Metric {
 	f.checkFields([]string{"name", "interval", "initialDelay", "count", "successCondition", "failureCondition", "failureLimit",
 		"inconclusiveLimit", "consecutiveErrorLimit", "consecutiveSuccessLimit", "provider"}, nil)
 	m := model.Metric{
@@ -131,6 +130,9 @@ func (c *converter) metric(f field, args map[string]string) model.Metric {
 		c.overrideMetric(f, &m, ours, args)
 	} else {
 		c.provider(f.get("provider"), &m, args)
+		if m.Prometheus != nil {
+			c.checkQuery(f.get("provider").get("prometheus").get("query"), &m, hashes)
+		}
 	}
 	if m.SuccessCondition+m.FailureCondition == "" && !m.Provider().OwnVerdict {
 		f.reject("metric %s has no condition, so its results cannot be evaluated; --provider %s=FILE can add one", m.Name, m.Name)

@@ -27,7 +27,7 @@ spec:
     - name: first
       interval: 1m
       failureCondition: &bad len(result) > 1
-      provider: {prometheus: {address: "http://p", query: &query "e{h='{{args.hash}}'}"}}
+      provider: {prometheus: {address: "http://p", query: &query "e{h='{{args.cohort}}'}"}}
     - name: second
       interval: 1m
       successCondition: len(result) == 0
@@ -36,7 +36,7 @@ spec:
 metadata: {name: errors}
 `
 	in := argo.Input{Flag: "f", Variant: "on"}
-	in.Data = fmt.Appendf(nil, file, "{pause: {duration: 10m}}", "{duration: 10m}", "len(result) > 1", `"e{h='{{args.hash}}'}"`)
+	in.Data = fmt.Appendf(nil, file, "{pause: {duration: 10m}}", "{duration: 10m}", "len(result) > 1", `"e{h='{{args.cohort}}'}"`)
 	want, _, err := argo.Convert(in)
 	require.NoError(t, err)
 

@@ -23,3 +23,30 @@ func TestErrorRatio_SumsOnlyVectors(t *testing.T) {
 	require.Equal(t, "(sum(e\n) or vector(0)) / (sum(t\n)\n)", ErrorRatio("e", "t"))
 	require.Equal(t, "(sum(vector(scalar(e)\n)\n) or vector(0)) / (100\n)", ErrorRatio("scalar(e)", "100"))
 }
+
+func TestHasDefault(t *testing.T) {
+	const e, r = `sum by (a) (rate(errors{code=~"5..|)", v="{{args.cohort}}"}[5m]))`, `sum(rate({__name__="requests"}[5m] offset 1m))`
+	for query, want := range map[string]bool{
+		"(" + e + " / " + r + ") or vector(0)":                            true,
+		e + " / " + r + " OR on() vector(1) # healthy":                    true,
+		"100 * (1 - (" + e + " / " + r + " or vector(0)))":                true,
+		"scalar(" + e + " / " + r + " or vector(0))":                      true,
+		"(" + e + " or vector(0)) / clamp_min(" + r + " or vector(0), 1)": true,
+		"(" + e + " / " + r + ") default 0":                               true,
+		e + " / (" + r + " > 0) or vector(0)":                             true,
+		"vector(1)":                                                       false,
+
+		e + " / " + r:                                                  false,
+		"(" + e + " or vector(0)) / " + r:                              false,
+		e + " / (" + r + " or vector(1))":                              false,
+		"(" + e + " or 0 * " + r + ") / " + r:                          false,
+		"(" + e + " or vector(0)) / ((" + r + " or vector(0)) >= 100)": false,
+		`up{job="a or vector(0)"} # or vector(0)`:                      false,
+		"histogram_quantile(0.99, " + e + ")":                          false,
+		"scalar(up)":                                                   false,
+		ErrorRatio(e, r):                                               false,
+		"sum(":                                                         false,
+	} {
+		require.Equal(t, want, HasDefault(query), query)
+	}
+}

@@ -63,7 +63,7 @@ func (s *Source) Query(ctx context.Context, q rollout.Query) (rollout.Response, 
 	response := rollout.Response{Raw: raw}
 	response.Value, err = Read(raw, q.JSONPath)
 	if err == nil && !json.Valid(raw) {
-		response.Note, err = checkPlainText(q, raw)
+		response.Note, response.Partial, err = checkPlainText(q, raw)
 	}
 	if err != nil {
 		return rollout.Response{Raw: raw}, fmt.Errorf("web %s: %w", endpoint(request), err)
@@ -114,27 +114,27 @@ func newRequest(ctx context.Context, q rollout.Query) (*http.Request, error) {
 	return request, err
 }
 
-// checkPlainText returns a note or an error for a plain-text response that the plan cannot have expected. Argo Rollouts lets such a
-// response pass if it merely does not match a failureCondition, so that a maintenance page would advance the rollout.
-func checkPlainText(q rollout.Query, raw []byte) (note string, err error) {
+// checkPlainText returns a note, the reason for no data, or an error for a plain-text response that the plan cannot have expected.
+// Argo Rollouts lets such a response pass if it merely does not match a failureCondition, so that a maintenance page advances a rollout.
+func checkPlainText(q rollout.Query, raw []byte) (note, missing string, err error) {
 	whole, _ := rollout.Select("", q.JSONPath) // an invalid path selects nothing
 	expectsJSON, isEmpty := whole == nil, len(bytes.TrimSpace(raw)) == 0
 	isHTML := strings.HasPrefix(http.DetectContentType(raw), "text/html") || bytes.Contains(raw, []byte("<html"))
 	switch {
 	case expectsJSON && isEmpty:
-		return "", errors.New("the response is empty, but the metric has a jsonPath")
+		return "", "", errors.New("the response is empty, but the metric has a jsonPath")
 	case expectsJSON && isHTML:
-		return "", errors.New("the response is an HTML page, not JSON; check the URL and its credentials")
+		return "", "", errors.New("the response is an HTML page, not JSON; check the URL and its credentials")
 	case q.FailureOnly && isEmpty:
-		return "", errors.New("the response is empty, and the metric has no successCondition that could accept it")
+		return "", "", errors.New("the response is empty, and the metric has no successCondition that could accept it")
 	case q.FailureOnly && expectsJSON:
-		return "", errors.New("the response is not JSON, but the metric has a jsonPath; remove it to evaluate plain text")
+		return "", "", errors.New("the response is not JSON, but the metric has a jsonPath; remove it to evaluate plain text")
 	case expectsJSON:
-		return reasons.PathIgnored, nil
+		return reasons.PathIgnored, "", nil
 	case q.FailureOnly && isHTML:
-		return reasons.HTMLEvaluated, nil
+		return "", reasons.HTMLEvaluated, nil // like a partial response, it can fail the metric but not pass it
 	}
-	return "", nil
+	return "", "", nil
 }
 
 // Read returns the value that path selects in a JSON response. As in Argo Rollouts, any other response is returned whole as a string,

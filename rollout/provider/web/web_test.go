@@ -47,10 +47,10 @@ func TestQuery_InvalidResponseIsError(t *testing.T) {
 
 func TestQuery_PlainText(t *testing.T) {
 	for _, c := range []struct {
-		body, path  string
-		failureOnly bool
-		want        any
-		note, err   string
+		body, path         string
+		failureOnly        bool
+		want               any
+		note, partial, err string
 	}{
 		{body: "OK", want: "OK"},
 		{body: "OK\n", path: "{$}", failureOnly: true, want: "OK\n"},
@@ -61,7 +61,7 @@ func TestQuery_PlainText(t *testing.T) {
 		{body: "<html>", path: "$.down", failureOnly: true, err: "not JSON"},
 		{body: `{"down": tr`, path: "$.down", failureOnly: true, err: "not JSON"},
 		{body: "<!DOCTYPE html><p>Sign in", path: "$.status", err: "HTML"},
-		{body: "<html>", failureOnly: true, want: "<html>", note: reasons.HTMLEvaluated},
+		{body: "<html>", failureOnly: true, want: "<html>", partial: reasons.HTMLEvaluated},
 		{body: "<html>", want: "<html>"},
 		{body: " ", path: "$.status", err: "empty"},
 		{body: "\n", failureOnly: true, err: "empty"},
@@ -75,7 +75,7 @@ func TestQuery_PlainText(t *testing.T) {
 			continue
 		}
 		require.NoError(t, err, c.body)
-		require.Equal(t, []any{c.want, c.note}, []any{got.Value, got.Note}, c.body)
+		require.Equal(t, []any{c.want, c.note, c.partial}, []any{got.Value, got.Note, got.Partial}, c.body)
 	}
 }
 

@@ -193,7 +193,6 @@ func TestRolloutDryRun_WarnsAboutQueriesThatDoNotPass(t *testing.T) {
 			Verdict: model.VerdictSuccessful, Detail: reasons.PathIgnored},
 		"metric errors does not pass now: its value is 7":                      {Verdict: model.VerdictFailed, Value: "7"},
 		"metric errors cannot be measured (a dry run waits at most 5s): reset": {Verdict: model.VerdictError, Detail: "reset"},
-		"metric errors has no data: " + reasons.SourceError:                    {Verdict: model.VerdictNoData, Detail: reasons.SourceError},
 		"metric errors has no data: empty; check the query's names and labels, and that it selects enough traffic": {
 			Verdict: model.VerdictNoData, Detail: "empty"},
 	} {
@@ -225,7 +224,7 @@ func TestRolloutDryRun_ChecksQueryWithStableVariant(t *testing.T) {
 	f := newFixture(t, plans.install)
 	f.putFlags(dev, checkoutFlagWith(t, checkoutServingOff))
 	plan := editedCheckoutPlan(`"none"`, `{"background":{"metrics":[{"name":"errors","interval":"1m","failureCondition":"result[0] > 0.05",
-		"prometheus":{"source":"main","query":"errors{variant='{{args.cohort}}'} or vector(0)"}}]}}`)
+		"prometheus":{"source":"main","query":"(errors{variant='{{args.cohort}}'} or vector(0)) / requests"}}]}}`)
 	for stable, warning := range map[string]string{
 		"[0.01]": "^$", "": "check the query", "[0]": "is exactly 0", "[0.5]": "already fails for the stable variant: its value is 0.5",
 	} {

@@ -60,8 +60,6 @@ func OfProbe(spec *model.Metric, m model.Measurement, timeout time.Duration) str
 	switch {
 	case m.Verdict == model.VerdictError:
 		return fmt.Sprintf("cannot be measured (a dry run waits at most %s): %s", timeout, m.Detail)
-	case noData && reasons.Of(&m).SourceError:
-		return "has no data: " + m.Detail
 	case noData && m.Stable == "":
 		return "has no data: " + m.Detail + "; check the query's names and labels, and that it selects enough traffic"
 	case !noData && m.Verdict != model.VerdictSuccessful:

@@ -31,12 +31,15 @@ analysis:
     metrics:
       - {name: rate, interval: 1s, failureCondition: result > 0.05, web: {url: "`+provider.URL+`/{{args.cohort}}", jsonPath: $.rate}}
 `)
-		warnings := runHoist(t, "rollout", "start", "-f", plan, "--dry-run").Stderr
-		require.Contains(t, warnings, "metric rate has no data")
+		result := runHoist(t, "rollout", "start", "-f", plan, "--dry-run")
 		if suggestsCheck {
-			require.Contains(t, warnings, "check the query")
+			require.Zero(t, result.Code)
+			require.Contains(t, result.Stderr, "metric rate has no data")
+			require.Contains(t, result.Stderr, "check the query")
 		} else {
-			require.NotContains(t, warnings, "check the query")
+			require.NotZero(t, result.Code)
+			require.Contains(t, result.Stderr, "metric rate cannot be measured")
+			require.Contains(t, result.Stderr, "unknown field")
 		}
 	}
 }

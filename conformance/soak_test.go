@@ -125,7 +125,7 @@ func startSoakCluster(t *testing.T) *soakCluster {
 		http:          &http.Client{Timeout: time.Minute, Transport: &http.Transport{MaxIdleConnsPerHost: 32}}}
 	template := filepath.Join(t.TempDir(), "template.json")
 	require.NoError(t, os.WriteFile(template, []byte("{"+s.stepsAndAnalysis()+"}"), 0o600))
-	nodes[0].runCLI(t, "template", "put", "standard", "-f", template, "--default", "--wait")
+	nodes[0].runCLI(t, "template", "put", "standard", "--no-request-health", "-f", template, "--default", "--wait")
 	return s
 }
 

@@ -104,7 +104,8 @@ func startHistory(t *testing.T, s *server, seed uint64, kubernetes *flagSetClust
 	}
 	var template struct{ Plan json.RawMessage }
 	require.NoError(t, json.Unmarshal([]byte(s.mustRun(t, "", "template", "get", "standard", "-o", "json")), &template))
-	h.mustRun(admin, "template", "put", "standard", "--default", "-f", h.writeFile(".template.yaml", string(template.Plan)))
+	h.mustRun(admin, "template", "put", "standard", "--default", "--no-request-health",
+		"-f", h.writeFile(".template.yaml", string(template.Plan)))
 	if h.isProtected = seed&1 != 0; h.isProtected {
 		h.mustRun(admin, "env", "policy", "--protected", "--approvals", "1", "--rollouts", "direct")
 	}

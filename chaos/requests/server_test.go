@@ -94,7 +94,7 @@ func (s *server) storeFailingTemplate(t *testing.T) {
 	t.Cleanup(prometheus.Close)
 	s.mustApply(t, fmt.Sprintf(`{steps: [{setWeight: 100}, {hold: 1m}], analysis: {background: {metrics: [{name: errors, scope: global,
   interval: 1s, failureCondition: "result[0] > 0.05", prometheus: {address: %q, query: errors}}]}}}`, prometheus.URL),
-		"template", "put", "standard", "--default", "-f", "-")
+		"template", "put", "standard", "--default", "--no-request-health", "-f", "-")
 }
 
 func (s *server) environment() []string {

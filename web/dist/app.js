@@ -1,1 +1,1 @@
-import"./chunk-K2ZMXHTH.js";
+import"./chunk-4WTJ53B7.js";

@@ -15,6 +15,7 @@ import (
 
 const (
 	defaultHold        = model.Duration(5 * time.Minute / time.Millisecond)
+	progressDeadline   = model.Duration(time.Hour / time.Millisecond) // for a service with little traffic to reach the minimum of requests
 	pageErrorsInterval = model.Duration(10 * time.Second / time.Millisecond)
 )
 
@@ -53,7 +54,7 @@ func (o Options) Template() *model.PlanTemplate {
 	}
 	if !o.NoAnalysis {
 		p.Analysis.Background = &model.Background{Metrics: o.metrics()}
-		p.ProgressDeadline, p.OnDeadline = model.Duration(time.Hour.Milliseconds()), model.OnPause
+		p.ProgressDeadline, p.OnDeadline = progressDeadline, model.OnPause
 	}
 	return &model.PlanTemplate{Plan: p}
 }

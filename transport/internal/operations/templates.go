@@ -7,6 +7,7 @@ import (
 	"github.com/hoistflags/hoist/evaluator"
 	"github.com/hoistflags/hoist/fsm"
 	"github.com/hoistflags/hoist/fsm/model"
+	"github.com/hoistflags/hoist/internal/leader/builtinplan"
 	hoistv1 "github.com/hoistflags/hoist/transport/api/hoist/v1"
 )
 
@@ -24,6 +25,10 @@ func (templates Templates) Put(
 	receipt, err := templates.write(ctx, req, fixedCommand(fsm.PutTemplate{Scope: scope, Template: t}))
 	if err != nil {
 		return nil, err
+	}
+	if t.Default && builtinplan.LacksRequestHealth(t.Plan) {
+		warnings = append(warnings, "rollouts with this default template do not check request health, as the built-in plan does; "+
+			"to keep that, add the metric {name: requests, requests: {}}")
 	}
 	return &hoistv1.TemplateReceipt{Warnings: warnings, Receipt: receipt}, nil
 }

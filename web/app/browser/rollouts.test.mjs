@@ -208,6 +208,9 @@ test("templates: create, use, edit beside a colleague, propose and delete", asyn
   await page.getByRole("link", { name: "New template" }).click();
   await typeInto(field(page, "Key"), "fast");
   await page.getByLabel("Quick").check();
+  const requestHealth = page.getByRole("checkbox", { name: "Request health" });
+  assert.ok(await requestHealth.isChecked(), "a new template has request health");
+  await requestHealth.uncheck();
   await addMetric(page, "Prometheus");
   await typeInto(field(page, "Name"), "errors");
   await typeInto(field(page, "Query"), "errors");

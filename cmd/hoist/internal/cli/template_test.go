@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"net/http"
 	"net/http/httptest"
+	"regexp"
 	"strings"
 	"sync/atomic"
 	"testing"
@@ -45,7 +46,7 @@ func TestRolloutStart_FromTemplate(t *testing.T) {
 	start := []string{"rollout", "start", "--flag", "beta", "--variant", "on"}
 	mustFail(t, failure.ExitConflict, "no connected application counts requests", start...)
 	mustRun(t, "template", "put", "standard", "-f", hoisttest.WriteTempFile(t, "plan.yaml", templatePlanText(url)),
-		"--description", "usual")
+		"--description", "usual", "--no-request-health")
 	mustFail(t, failure.ExitNotFound, "name one of: standard", append(start, "--template", "standrad")...)
 	mustRun(t, "template", "put", "standard", "--default")
 	require.Regexp(t, `standard +yes +errors +usual +setWeight 50%`, mustRun(t, "template", "list"))
@@ -171,4 +172,27 @@ func TestTemplate_RespectsMetricsFile(t *testing.T) {
 	mustRun(t, "template", "put", "other", "--default", "-f", hoisttest.WriteTempFile(t, "plan.yaml", templatePlanText(url)))
 	require.Contains(t, runHoist(t, "rollout", "start", "--flag", "beta", "--variant", "on", "--dry-run").Stderr, "metrics_file")
 	require.Zero(t, requests.Load())
+}
+
+func TestTemplatePut_HasRequestHealthUnlessRemoved(t *testing.T) {
+	t.Parallel()
+	startDevServer(t)
+	file := hoisttest.WriteTempFile(t, "plan.yaml", templatePlanText("http://127.0.0.1:1"))
+	metricsAfter := func(key string, options ...string) string {
+		mustRun(t, append([]string{"template", "put", key}, options...)...)
+		return regexp.MustCompile(key + ` +(?:yes|no) +(.*?)  `).FindStringSubmatch(mustRun(t, "template", "list"))[1]
+	}
+	require.Equal(t, "errors, requests", metricsAfter("standard", "-f", file, "--default"))
+	require.Equal(t, "errors, requests", metricsAfter("standard", "-f", file))
+	mustRun(t, "flag", "create", "beta", "--default", "off", "--enabled")
+	require.Contains(t, runHoist(t, "rollout", "start", "beta").Stderr, "counts requests")
+
+	require.Equal(t, "errors", metricsAfter("standard", "--no-request-health"))
+	require.Equal(t, "errors", metricsAfter("standard", "-f", file), "the choice is kept")
+	require.Contains(t, runHoist(t, "template", "put", "standard", "-f", file).Stderr, "do not check request health")
+	require.Equal(t, "errors, requests", metricsAfter("standard", "--no-request-health=false"))
+
+	require.Equal(t, "requests", metricsAfter("steps", "-f", hoisttest.WriteTempFile(t, "a.yaml", "generate: {list: [50, 100], hold: 1m}")))
+	timed := hoisttest.WriteTempFile(t, "b.yaml", "{generate: {list: [100], hold: 1m}, analysis: none}")
+	require.Equal(t, "none", metricsAfter("timed", "-f", timed))
 }

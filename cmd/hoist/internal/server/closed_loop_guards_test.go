@@ -93,7 +93,7 @@ func (l *closedLoop) releaseWithGuards(cutOffFirst bool) {
 	g := &guardedRelease{closedLoop: l, files: firstCommit(), previousFiles: firstCommit(), acceptedAt: map[string]time.Time{}}
 	g.applied = map[string]bool{g.files.variants[0]: true, g.files.variants[1]: true}
 	l.mustRunCommand(l.ci, "apply", l.writeFile("flags.yaml", g.files.renderFile()))
-	l.mustRunCommand(l.operator, "template", "put", "standard", "--default", "-f", l.writeFile("template.yaml", fmt.Sprintf(
+	l.mustRunCommand(l.operator, "template", "put", "standard", "--default", "--no-request-health", "-f", l.writeFile("t.yaml", fmt.Sprintf(
 		`{steps: [{setWeight: 100}, {hold: 1m}], analysis: {background: {metrics: [{name: errors, scope: global, interval: %s,
   failureCondition: result > %v, web: {url: "http://metrics.test/ratio"}}]}}}`, loopInterval, loopErrorLimit)))
 	l.mustRunCommand(l.operator, "env", "policy", "--guard", loopGuard.String())

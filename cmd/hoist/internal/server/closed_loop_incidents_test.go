@@ -81,7 +81,7 @@ func (l *closedLoop) releaseAroundIncidents() {
 		url += "?from={{time.unixMs - 30s}}"
 	}
 	l.addNote("# shortenable=%t requested=%t failureLimit=%d", r.shortenable, r.requested, r.failureLimit)
-	l.mustRunCommand(l.operator, "template", "put", "standard", "--default", "-f", l.writeFile("template.yaml", fmt.Sprintf(
+	l.mustRunCommand(l.operator, "template", "put", "standard", "--default", "--no-request-health", "-f", l.writeFile("t.yaml", fmt.Sprintf(
 		`{steps: [{setWeight: 100}, {hold: 1m}], analysis: {background: {metrics: [{name: errors, scope: global, interval: %s,
   failureLimit: %d, failureCondition: result > %v, web: {url: %q}}]}}}`, loopInterval, r.failureLimit, loopErrorLimit, url)))
 	r.apply("--guard", "off")

@@ -112,7 +112,7 @@ func (r *teamRelease) start(metric string) {
 			`variants: {"off": "off", %[1]s-0: %[1]s-0, %[1]s-1: %[1]s-1, %[1]s-2: %[1]s-2}}`+"\n", flag)
 	}
 	l.mustRunCommand(l.ci, "apply", l.writeFile("flags.yaml", file))
-	l.mustRunCommand(l.operator, "template", "put", "standard", "--default", "-f", l.writeFile("template.yaml", fmt.Sprintf(
+	l.mustRunCommand(l.operator, "template", "put", "standard", "--default", "--no-request-health", "-f", l.writeFile("t.yaml", fmt.Sprintf(
 		`{steps: [{setWeight: 100}, {hold: 1m}], analysis: {background: {metrics: [{name: errors, scope: global, interval: %s,
   failureLimit: %d, %s}]}}}`, r.interval, r.failureLimit, metric)))
 	if !r.requested {

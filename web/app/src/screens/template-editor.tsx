@@ -37,7 +37,7 @@ function Form({ catalog, stored, proposed, request }: Loaded) {
     key: initial?.key ?? "",
     description: initial?.description ?? "",
     isDefault: initial ? Boolean(initial.default) : templates.length === 0,
-    form: initial ? planFormOf(initial) : newPlanForm(),
+    form: initial ? planFormOf(initial) : newPlanForm(catalog.known.filter((k) => k.metric.requests).map((k) => k.metric)),
     title: undefined as string | undefined,
     text: undefined as string | undefined,
     // A restored draft must not overwrite a version that was saved in the meantime.

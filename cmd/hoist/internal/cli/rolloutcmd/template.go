@@ -30,7 +30,7 @@ func Template(a *command.App) *cobra.Command {
 func templatePutCommand(a *command.App) *cobra.Command {
 	var w *command.Writing
 	var file, description string
-	var isDefault bool
+	var isDefault, noRequestHealth bool
 	c := &cobra.Command{
 		Use:     "put KEY",
 		Aliases: []string{"create", "set"},
@@ -38,6 +38,9 @@ func templatePutCommand(a *command.App) *cobra.Command {
 		Args:    command.Takes("KEY"),
 		Long: `Create or change a template. Options that are not given keep their stored values. The file is a rollout plan (see
 docs/reference/rollout-plans.md) without name, environment, flag, controls, target.variant and target.value, which each rollout sets.
+
+A new template also gets the metric "requests", which compares the requests that SDKs count, unless you pass --no-request-health or the
+plan has "analysis: none", page errors, or the strategy blueGreen. An existing template keeps that choice.
 
 Rollouts that already run keep their plan. In a protected environment, and under the policy --rollouts templates, add --change TITLE.`,
 		Example: "  hoist template put standard -f plan.yaml --default\n  hoist template put careful --default\n" +
@@ -47,6 +50,7 @@ Rollouts that already run keep their plan. In a protected environment, and under
 	f.StringVarP(&file, "file", "f", "", "plan file in YAML or JSON, or - for standard input")
 	f.StringVar(&description, "description", "", "what the template is for")
 	f.BoolVar(&isDefault, "default", false, "use it for rollouts that name no template, in place of the previous default")
+	f.BoolVar(&noRequestHealth, noRequestHealthOption, false, "leave out the comparison of the requests that SDKs count")
 	c.RunE = a.Connected(func(ctx context.Context, n *remote.Node, args []string) error {
 		if args[0] == "" {
 			return failure.Usage(c, "KEY is empty")
@@ -68,9 +72,16 @@ Rollouts that already run keep their plan. In a protected environment, and under
 		if f.Changed("default") {
 			request.Default = isDefault
 		}
-		request.Plan, err = templatePlan(c, file, stored)
+		storedPlan, err := protojson.Marshal(stored.GetPlan())
 		if err != nil {
 			return err
+		}
+		if request.Plan, err = templatePlan(c, file, storedPlan); err != nil {
+			return err
+		}
+		addsRequestHealth := false
+		if f.Changed(noRequestHealthOption) || stored == nil || !lacksRequestHealth(string(storedPlan)) {
+			request.Plan, addsRequestHealth = applyRequestHealth(request.GetPlan(), !noRequestHealth)
 		}
 		w.ForbidReplacing(c)
 		if !w.Conditional && w.EditChange == "" {
@@ -83,6 +94,10 @@ Rollouts that already run keep their plan. In a protected environment, and under
 		if err != nil {
 			return err
 		}
+		if addsRequestHealth {
+			a.Notef("note: the template also checks request health, so its rollouts wait until an application counts requests; "+
+				"to leave that out, add --%s", noRequestHealthOption)
+		}
 		for _, warning := range written.GetWarnings() {
 			a.Notef("note: %s", warning)
 		}
@@ -93,10 +108,9 @@ Rollouts that already run keep their plan. In a protected environment, and under
 }
 
 // templatePlan returns the plan in file, or the stored plan if there is no file.
-func templatePlan(c *cobra.Command, file string, stored *hoistv1.Template) (string, error) {
+func templatePlan(c *cobra.Command, file string, stored []byte) (string, error) {
 	if file == "" {
-		data, err := protojson.Marshal(stored.GetPlan())
-		return string(data), err
+		return string(stored), nil
 	}
 	data, err := input.ReadFile(c, file)
 	return string(charset.Decode(data)), err

@@ -1,1 +1,0 @@
-import{b as o,c as r}from"./chunk-SLIGAGIG.js";import"./chunk-UAIZ6C2P.js";import"./chunk-SSI3WKZZ.js";import"./chunk-TKPVM2V6.js";import"./chunk-2SS5ZJ4H.js";import"./chunk-TOMOY7Z3.js";import"./chunk-FCBHYD6C.js";import"./chunk-UQVJ3SMB.js";import"./chunk-VOH74THN.js";import"./chunk-K2ZMXHTH.js";export{r as Experiment,o as State};

@@ -1,1 +1,0 @@
-import{a as o,b as r}from"./chunk-YNBAZXQH.js";import"./chunk-DDXDZMDJ.js";import"./chunk-TOMOY7Z3.js";import"./chunk-33G3ER6F.js";import"./chunk-QAIKDWJC.js";import"./chunk-FCBHYD6C.js";import"./chunk-UQVJ3SMB.js";import"./chunk-VOH74THN.js";import"./chunk-K2ZMXHTH.js";export{r as ReviewActions,o as confirmCancel};

@@ -1,1 +1,0 @@
-import{a as o,b as r,c as m}from"./chunk-33G3ER6F.js";import"./chunk-QAIKDWJC.js";import"./chunk-FCBHYD6C.js";import"./chunk-UQVJ3SMB.js";import"./chunk-VOH74THN.js";import"./chunk-K2ZMXHTH.js";export{o as editActions,r as editAlternative,m as unblockActions};

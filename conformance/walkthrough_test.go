@@ -20,11 +20,11 @@ func TestWalkthrough_ReadmeThenTutorial(t *testing.T) {
 			skipUnlessInstalled(t, kind.program, "curl")
 			t.Parallel()
 			first, second := startShell(t, kind), startShell(t, kind)
-			const dev = "make build && bin/hoist dev examples/shop"
+			const clone, dev = "git clone https://github.com/hoistflags/hoist && cd hoist", "make build && bin/hoist dev examples/shop"
 			readme, address := second.readPage("README.md"), "127.0.0.1:"+second.freePort("7700")
-			require.Contains(t, readme, "\n"+dev+"\n")
+			require.Contains(t, readme, "\n"+clone+"\n"+dev+"\n")
 			first.mustRun(dev + " --http " + address + " &\nbin/hoist health --wait --timeout 1m --addr " + address)
-			second.follow(strings.Replace(readme, dev, "true", 1), true)
+			second.follow(strings.Replace(readme, clone+"\n"+dev, "true", 1), true)
 			for _, port := range []string{"7810", "7820", "7830", "7880"} {
 				require.False(t, second.isListening(port), "the cleanup left a process on port %s", port)
 			}

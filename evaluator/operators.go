@@ -86,7 +86,7 @@ const (
 
 func (o *operator) accepts(field options) bool { return o.options&field != 0 }
 
-// operators lists every operator, in the order of error messages and the manual. See "Add an operator" in docs/development/architecture.md.
+// operators lists every operator, in the order of error messages and the manual. See "Add an operator" in ARCHITECTURE.md.
 var operators = []operator{
 	{name: OpIn, schemaVersion: FirstSchemaVersion, values: scalarValues, options: optsString, as: []string{AsNumber, AsSize},
 		reads: "a string, a number or a boolean", newMatcher: newInMatcher,

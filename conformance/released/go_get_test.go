@@ -99,7 +99,7 @@ func TestGoGet_ResolvesSDKAndProvider(t *testing.T) {
 	c.run(c.newApplication("go get "+providerModule+"@latest"), "go", "build", ".") // with the client that the provider requires
 }
 
-// The test follows docs/development/releasing.md in a clone, and checks the versions at each step.
+// The test follows RELEASING.md in a clone, and checks the versions at each step.
 func TestGoGet_ResolvesTaggedRelease(t *testing.T) {
 	c := newRepoClone(t)
 	const versions = "tools/version.sh; tools/version.sh maven"

@@ -32,7 +32,7 @@ type providerDescriptor struct {
 	validate func(c *planChecker, at string, m *Metric)
 }
 
-// metricProviders lists all providers; docs/development/architecture.md explains how to add one. Problems are part of the state hash, so
+// metricProviders lists all providers; ARCHITECTURE.md explains how to add one. Problems are part of the state hash, so
 // the order of the rows and the messages of released rows must not change.
 var metricProviders = []providerDescriptor{
 	{

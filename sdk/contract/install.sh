@@ -36,7 +36,7 @@ publish_go_package() {
 	git config --global "url.file://$PWD/hoist-go.git.insteadOf" https://github.com/hoistflags/hoist-go
 	git init -q --bare -b main hoist-go.git
 	mkdir dist && tar -czf dist/hoist-go-1.999.0.tar.gz -C "$root/bin" hoist-go
-	grep bin/release-go "$root/docs/development/releasing.md" | v=1.999.0 sh -e
+	grep bin/release-go "$root/RELEASING.md" | v=1.999.0 sh -e
 }
 
 install_npm_package() {

@@ -25,7 +25,8 @@ const listPages = (folder) =>
     .map((name) => `${folder}/${name}`)
     .sort();
 
-const pages = ['README.md', 'CHANGELOG.md', 'CONTRIBUTING.md', 'SECURITY.md', ...listPages('docs')];
+const rootPages = ['README.md', 'ARCHITECTURE.md', 'CHANGELOG.md', 'CONTRIBUTING.md', 'RELEASING.md', 'SECURITY.md'];
+const pages = [...rootPages, ...listPages('docs')];
 /** @type {string[]} */
 const problems = [];
 

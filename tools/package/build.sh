@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # Builds what a release consists of into dist/: make dist [PLATFORMS="linux/amd64 darwin/arm64"] [SDKS="go node"] [IMAGE=REGISTRY/hoist].
-# The same commit and the same toolchains give the same bytes. See docs/development/releasing.md.
+# The same commit and the same toolchains give the same bytes. See RELEASING.md.
 set -eu
 cd "$(dirname "$0")/../.."
 : "${VERSION:?run this by make dist}" "${COMMIT:?}"

@@ -1,5 +1,5 @@
 image:
-  repository: hoist            # your registry; docs/development/releasing.md shows how to push the image
+  repository: hoist            # your registry; RELEASING.md shows how to push the image
   tag: ""                      # default: the chart's appVersion
   digest: ""                   # pins the image, for example sha256:4f1c…
   pullPolicy: IfNotPresent

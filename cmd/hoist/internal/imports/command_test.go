@@ -255,9 +255,9 @@ func TestImport_GuideOfEachSystemWorksAsWritten(t *testing.T) {
 		"flagsmith":    `feature_states: [{feature: {name: f}}]`,
 		"goff":         `f: {variations: {a: 1}, defaultRule: {variation: a}}`,
 	} {
-		page, err := os.ReadFile("../../../../docs/guides/import-" + system + ".md")
+		page, err := os.ReadFile("../../../../docs/guides/import-systems.md")
 		require.NoError(t, err)
-		commands := regexp.MustCompile(`(?m)^hoist import --from \w+ [^-]\S+ (.*)`).FindAllStringSubmatch(string(page), -1)
+		commands := regexp.MustCompile(`(?m)^hoist import --from `+system+` [^-]\S+ (.*)`).FindAllStringSubmatch(string(page), -1)
 		require.NotEmpty(t, commands, system)
 		for _, c := range commands {
 			options := regexp.MustCompile(`"[^"]*"|\S+`).FindAllString(c[1], -1)

@@ -112,7 +112,7 @@ func TestManual_ReferencedFilesExist(t *testing.T) {
 	}
 }
 
-const architecturePage = "docs/development/architecture.md"
+const architecturePage = "ARCHITECTURE.md"
 
 func TestManual_CentralQuestionsNameExistingFunctions(t *testing.T) {
 	rows := regexp.MustCompile("\\? \\| `(\\w+)` \\| `(.+)` \\|").FindAllStringSubmatch(readManualPages(t)[architecturePage], -1)

@@ -33,7 +33,7 @@ func (r *redirectingTransport) RoundTrip(*http.Request) (*http.Response, error) 
 	}, nil
 }
 
-// The steps are those of "Add a metric provider" in docs/development/architecture.md.
+// The steps are those of "Add a metric provider" in ARCHITECTURE.md.
 func TestProviders_AreComplete_Long(t *testing.T) {
 	manual, err := os.ReadFile("../../../../docs/reference/rollout-plans.md")
 	require.NoError(t, err)

@@ -18,7 +18,7 @@ func manualExample(t *testing.T, path, heading string) string {
 
 func newWorkspaceWithGuardExample(t *testing.T) *workspace {
 	w := newWorkspace(t)
-	w.writeConfig(manualExample(t, "reference/terraform-provider.md", "Creating a protected, guarded environment"))
+	w.writeConfig(manualExample(t, "guides/terraform.md", "Creating a protected, guarded environment"))
 	w.env = []string{"TF_VAR_prometheus=" + receiverURL}
 	return w
 }

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"io"
 	"os"
+	"slices"
 	"strings"
 
 	"github.com/spf13/cobra"
@@ -107,8 +108,74 @@ func ConfirmEffect[T writeResponse](
 	}
 	trial := *w
 	trial.DryRun = true
-	if _, err := Send(ctx, a, &trial, call); err != nil {
+	shown, err := Send(ctx, a, &trial, call)
+	if err != nil {
 		return err
 	}
-	return a.AskToContinue(ctx, w.terminal, "the same command with --yes")
+	if err := a.AskToContinue(ctx, w.terminal, withYes); err != nil {
+		return err
+	}
+	return askAgainIfChanged(ctx, a, w, call, shown.GetReceipt())
+}
+
+// confirmUnconfirmed returns nil if the caller accepts the risk for which the server has rejected a write.
+func confirmUnconfirmed[T writeResponse](
+	ctx context.Context, a *App, w *Writing, call func(context.Context, *hoistv1.WriteOptions) (T, error), rejection *hoistv1.Problem,
+) error {
+	if w.terminal == nil || w.confirmed || w.DryRun { // there is no question
+		return a.confirmRejected(ctx, w, rejection)
+	}
+	shown, err := previewConfirmed(ctx, a, w, call)
+	if err != nil {
+		return err
+	}
+	if err := a.confirmRejected(ctx, w, rejection); err != nil {
+		return err
+	}
+	return askAgainIfChanged(ctx, a, w, call, shown.GetReceipt())
+}
+
+// previewConfirmed makes a dry run of a write whose risks are confirmed, and prints nothing.
+func previewConfirmed[T writeResponse](
+	ctx context.Context, a *App, w *Writing, call func(context.Context, *hoistv1.WriteOptions) (T, error),
+) (T, error) {
+	trial := *w
+	trial.DryRun, trial.Quiet, trial.confirmed = true, true, true
+	return Send(ctx, a, &trial, call)
+}
+
+// askAgainIfChanged follows a question that the operator has answered with yes. It returns nil once the write has the outcome that the
+// operator last agreed to. shown is the receipt of a dry run from before the question.
+func askAgainIfChanged[T writeResponse](
+	ctx context.Context, a *App, w *Writing, call func(context.Context, *hoistv1.WriteOptions) (T, error), shown *hoistv1.Receipt,
+) error {
+	for {
+		current, err := previewConfirmed(ctx, a, w, call)
+		if err != nil {
+			return err
+		}
+		if slices.Equal(outcomeOf(shown), outcomeOf(current.GetReceipt())) {
+			return nil
+		}
+		a.Notef("nothing was written, because the effect has changed since the question")
+		a.NoteReceipt(&Writing{}, current)
+		if err := a.AskToContinue(ctx, w.terminal, withYes); err != nil {
+			return err
+		}
+		shown = current.GetReceipt()
+	}
+}
+
+// outcomeOf returns what a decision about a dry run depends on. It omits times and the wording of warnings, which change by themselves.
+func outcomeOf(receipt *hoistv1.Receipt) []string {
+	outcome := slices.Clone(receipt.GetEffect().GetStoppedRequests())
+	for _, row := range receipt.GetEffect().GetRows() {
+		outcome = append(outcome, row.GetFlag(), row.GetWho(), row.GetBefore(), row.GetAfter())
+	}
+	for _, warning := range receipt.GetWarningDetails() {
+		if !warning.GetInformational() {
+			outcome = append(outcome, warning.GetCode(), warning.GetObject())
+		}
+	}
+	return outcome
 }

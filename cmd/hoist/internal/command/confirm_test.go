@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"strings"
 	"testing"
+	"testing/iotest"
 	"time"
 
 	"connectrpc.com/connect"
@@ -36,7 +37,7 @@ func TestSend_ConfirmsWhatTheServerAsks(t *testing.T) {
 		written := false
 		_, err := Send(t.Context(), &App{Stderr: &stderr, Timeout: time.Minute}, &c.options,
 			func(_ context.Context, o *hoistv1.WriteOptions) (*hoistv1.FlagReceipt, error) {
-				if written = o.GetConfirmed(); !written {
+				if written = o.GetConfirmed() && !o.GetDryRun(); !o.GetConfirmed() {
 					return nil, rejection
 				}
 				return &hoistv1.FlagReceipt{Receipt: &hoistv1.Receipt{
@@ -47,5 +48,34 @@ func TestSend_ConfirmsWhatTheServerAsks(t *testing.T) {
 		require.Equal(t, c.writes, written, name)
 		require.Equal(t, c.asks, strings.Contains(stderr.String(), "Continue?"), name)
 		require.Equal(t, 1, strings.Count(fmt.Sprint(stderr.String(), err), "about flag a"), name)
+	}
+}
+
+func TestConfirmEffect_AsksAgainIfTheEffectHasChanged(t *testing.T) {
+	for name, c := range map[string]struct {
+		effects   []string // of the successive dry runs
+		replies   string
+		questions int
+		confirms  bool
+	}{
+		"unchanged":            {[]string{"10 %", "10 %"}, "y\n", 1, true},
+		"changed and accepted": {[]string{"10 %", "100 %", "100 %"}, "y\ny\n", 2, true},
+		"changed and declined": {[]string{"10 %", "100 %"}, "y\nn\n", 2, false},
+	} {
+		var stderr strings.Builder
+		runs := 0
+		w := &Writing{terminal: iotest.OneByteReader(strings.NewReader(c.replies))}
+		err := ConfirmEffect(t.Context(), &App{Stderr: &stderr, Timeout: time.Minute}, w,
+			func(_ context.Context, o *hoistv1.WriteOptions) (*hoistv1.FlagReceipt, error) {
+				require.True(t, o.GetDryRun(), name)
+				after := c.effects[runs]
+				runs++
+				row := &hoistv1.EffectRow{Flag: "a", After: after, Sentence: after + " get on"}
+				effect := &hoistv1.Effect{Summary: row.GetSentence(), Rows: []*hoistv1.EffectRow{row}}
+				return &hoistv1.FlagReceipt{Receipt: &hoistv1.Receipt{Changed: true, DryRun: true, Effect: effect}}, nil
+			})
+		require.Equal(t, c.confirms, err == nil, name)
+		require.Equal(t, c.questions, strings.Count(stderr.String(), "Continue?"), name)
+		require.Contains(t, stderr.String(), c.effects[len(c.effects)-1]+" get on", name)
 	}
 }

@@ -209,7 +209,7 @@ func Send[T writeResponse](
 	}
 	done, err := send(w.options())
 	if failure.DetailCode(err) == phrase.CodeUnconfirmed {
-		if err := a.confirmRejected(ctx, w, client.Info(err).GetDetail()); err != nil {
+		if err := confirmUnconfirmed(ctx, a, w, call, client.Info(err).GetDetail()); err != nil {
 			return none, err
 		}
 		options := w.options()

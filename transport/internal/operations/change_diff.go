@@ -18,7 +18,7 @@ import (
 )
 
 // ChangedItems returns the diff of a promotion or change request. The commands of a change request are compared with its base revision,
-// or with the plan if the request has a start time.
+// or with the plan if the request has a start time, or with the current version of an item that has changed since.
 func ChangedItems(state *fsm.State, env *fsm.Environment, c *fsm.Change) []*hoistv1.ChangedItem {
 	var out []*hoistv1.ChangedItem
 	for _, item := range state.Items(env, c) {
@@ -33,6 +33,7 @@ func ChangedItems(state *fsm.State, env *fsm.Environment, c *fsm.Change) []*hois
 		skipped, _ = skippedRollouts(state, env, c.Author, commands) // the request's blockers report the error
 	}
 	before, after, isPlanned := changereview.PlannedStart(state, env, c)
+	var preview changereview.Preview
 	for i, command := range netCommands(env, c) {
 		if command == nil {
 			continue
@@ -43,7 +44,9 @@ func ChangedItems(state *fsm.State, env *fsm.Environment, c *fsm.Change) []*hois
 			addDetails(item, detail(detailStatus, "no rollout starts, because the flag already serves its target"))
 		}
 		if isPlanned {
-			compareAtStart(item, command, before, after)
+			compareAtStart(item, command, before, after, "what is planned for its start time")
+		} else if isOutdated(env, c, item, command) && preview.Of(state, env, c).After != nil {
+			compareAtStart(item, command, env, preview.After, "the current version")
 		}
 		if len(item.GetLines()) == 0 && item.GetBefore() != nil && bytes.Equal(item.GetBefore(), item.GetAfter()) {
 			item.Lines = []string{"no difference from the version that the author saw"}
@@ -57,6 +60,14 @@ func ChangedItems(state *fsm.State, env *fsm.Environment, c *fsm.Change) []*hois
 		out = append(out, item)
 	}
 	return out
+}
+
+// isOutdated reports whether a pending change request edits a definition that has changed since the request's base revision.
+func isOutdated(env *fsm.Environment, c *fsm.Change, item *hoistv1.ChangedItem, command fsm.Command) bool {
+	if c.Kind != fsm.ChangeEdit || !c.Open() || item.GetBefore() == nil || item.GetAfter() == nil {
+		return false
+	}
+	return !bytes.Equal(item.GetBefore(), fsm.DiffCommand(env, command, math.MaxUint64).Before)
 }
 
 func ChangedItem(item fsm.ChangeItem) *hoistv1.ChangedItem {

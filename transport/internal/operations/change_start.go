@@ -11,7 +11,8 @@ import (
 // This file reviews a change request against the definitions that it will meet at its start time.
 
 // compareAtStart gives the item of a command the difference at the request's start, if the item will have changed by then.
-func compareAtStart(item *hoistv1.ChangedItem, command fsm.Command, before, after *fsm.Environment) {
+// baseline names the version in before.
+func compareAtStart(item *hoistv1.ChangedItem, command fsm.Command, before, after *fsm.Environment, baseline string) {
 	t := fsm.TargetOf(command)
 	if item.GetAfter() == nil || item.GetBefore() == nil { // it does not edit a definition
 		return
@@ -22,6 +23,6 @@ func compareAtStart(item *hoistv1.ChangedItem, command fsm.Command, before, afte
 	}
 	item.BeforeStart, item.AfterStart, item.Lines = was, is, describeRecordDiff(t.Object, t.Key, was, is)
 	if len(item.GetLines()) == 0 {
-		item.Lines = []string{"no difference from what is planned for its start time"}
+		item.Lines = []string{"no difference from " + baseline}
 	}
 }

@@ -622,8 +622,8 @@ type ChangedItem struct {
 	Verb string `protobuf:"bytes,8,opt,name=verb,proto3" json:"verb,omitempty"`
 	// For a rollout, a template or an experiment: the lines as data.
 	Details []*ChangedDetail `protobuf:"bytes,9,rep,name=details,proto3" json:"details,omitempty"`
-	// JSON of the declaration at the request's start time, without and with the request. Both are empty unless other writes change the
-	// item until then. The lines then compare these two, while before and after still hold the request's own edit.
+	// JSON of the declaration at the request's start time, or else now, without and with the request. Both are empty unless other writes
+	// change the item until then. The lines then compare these two, while before and after still hold the request's own edit.
 	BeforeStart []byte `protobuf:"bytes,10,opt,name=before_start,json=beforeStart,proto3" json:"before_start,omitempty"`
 	// See before_start.
 	AfterStart []byte `protobuf:"bytes,11,opt,name=after_start,json=afterStart,proto3" json:"after_start,omitempty"`

@@ -1,1 +1,1 @@
-import"./chunk-4WTJ53B7.js";
+import"./chunk-VCKTUASZ.js";

@@ -268,7 +268,8 @@ test("Activity: finds the cause, kills and reverts on a phone", async (t) => {
     await assertAccessible(page);
     await putFlag("dev", "delivery", rulesForCountries("IT"));
     await button(dialog, "Revert").tap();
-    await dialog.getByText("Nothing was reverted").waitFor();
+    await dialog.getByText("Nothing was done, because dev has changed.").waitFor();
+    await assertMarked(dialog, ["IT"], ["DE"]);
     await button(dialog, "Cancel").tap();
     await setPolicy("dev", { protected: true, requiredApprovals: 0 });
     await waitForPolls(page);

@@ -37,6 +37,9 @@ export const mayHaveApplied = (e: unknown): boolean =>
 /** isNotFound reports whether e is the API's error for an object that does not exist. */
 export const isNotFound = (e: unknown): e is ApiError => e instanceof ApiError && e.code.endsWith("NOT_FOUND");
 
+/** isTaken reports whether e rejects a creation because an object has the key. */
+export const isTaken = (e: unknown): e is ApiError => e instanceof ApiError && e.code === "EXISTS";
+
 /** isUnconfirmed reports whether e rejects a write until its author has confirmed the risk that e names. */
 export const isUnconfirmed = (e: unknown): e is ApiError => e instanceof ApiError && e.detail?.code === "unconfirmed";
 
@@ -51,6 +54,9 @@ interface ConnectError {
 
 /** Error codes after which a write is retried. Its request ID makes the retry idempotent. */
 const retryableCodes = new Set(["", "NOT_READY", "UNKNOWN_OUTCOME", "NOT_LEADER", "NO_QUORUM"]);
+
+/** isTransient reports whether e means that the cluster could not decide on a request, rather than that it rejected the request. */
+export const isTransient = (e: unknown): boolean => e instanceof ApiError && retryableCodes.has(e.code);
 
 async function send<Response>(procedure: string, request: object, signal?: AbortSignal, bearer = token.value): Promise<Response> {
   const headers: Record<string, string> = { "Content-Type": "application/json", "Connect-Protocol-Version": "1" };
@@ -139,7 +145,7 @@ export async function sendWrite<P extends WriteProcedure>(
         isUncertain ||= !/^[A-Z]/.test(e.code) || /UNKNOWN_OUTCOME|TIMEOUT|INTERNAL/.test(e.code);
         e.mayHaveApplied = isUncertain;
       }
-      if (pause > 4000 || !(e instanceof ApiError) || !retryableCodes.has(e.code)) {
+      if (pause > 4000 || !isTransient(e)) {
         throw e;
       }
       await new Promise((resolve) => setTimeout(resolve, pause));

@@ -12,6 +12,8 @@ import { describeProblems, rejectMistakes } from "./mistakes";
 import { errorText, toast } from "./parts/dialog";
 import { startOf, whenError } from "./parts/when-field";
 import { describeRecurrence, isReturn } from "./planned";
+import { requireUnchanged } from "./shown";
+import { shownFlags } from "./shown-objects";
 import { activeSchedulesOf, cacheFlag, currentEnv, flags, refresh, schedulesOf } from "./store";
 import { flagTitle } from "./titles";
 import { dryRun, type Proposal, reportWriteAt, showProposal, write, writeAt, type Written } from "./write";
@@ -113,11 +115,14 @@ async function titleOf(env: string, draft: Draft): Promise<string> {
 async function sendDraft(env: string, draft: Draft): Promise<Written & { state?: FlagStateJson }> {
   const { base, request } = draft;
   const comment = draft.comment?.trim() ?? "";
+  const shown = shownFlags(env, [draft.flag.key ?? ""]);
   const title = await titleOf(env, draft);
   const proposal = await proposalFor(request, title, request?.hasGeneratedTitle);
   if (!needsSchedules(draft)) {
-    return writeEdit(env, draft, { expectedRevision: base.revision, comment }, proposal);
+    const isDisable = onlySwitches(draft) && !draft.switched && draft.later === undefined; // it always runs
+    return writeEdit(env, draft, { expectedRevision: isDisable ? undefined : base.revision, comment }, proposal);
   }
+  await requireUnchanged([shown]); // a new schedule has no revision to expect
   if (request && cancelsRequest(draft)) {
     // The request has no end, so it is cancelled first: if the second write is lost, nothing is released and the draft remains.
     await writeSchedules(env, draft, { dryRun: true }, "Dry run");

@@ -177,6 +177,11 @@ async function loadAll(): Promise<void> {
 /** If more flags than this have changed, the whole environment is reloaded. */
 const maxSingleFetches = 20;
 
+/** refreshFlags refetches flags of one environment. */
+export async function refreshFlags(env: string, keys: string[]): Promise<void> {
+  await (keys.length > maxSingleFetches ? loadFlags(env) : Promise.all(keys.map((key) => refresh(env, key))));
+}
+
 /** loadChanges refetches what changed in the environments whose revision advanced. */
 async function loadChanges(before: EnvironmentJson[], now: EnvironmentJson[]): Promise<void> {
   const moved = now.filter((e) => before.find((b) => b.key === e.key)?.revision !== e.revision).map((e) => e.key ?? "");
@@ -191,8 +196,8 @@ async function loadChanges(before: EnvironmentJson[], now: EnvironmentJson[]): P
       const about = rows.filter((r) => r.environment === env);
       const written = about.map((r) => /^flag\/(.*)$/.exec(r.target ?? "")?.[1] ?? "");
       const keys = withDependents(written, flags.value.get(env));
-      const named = followsAudit && about.length > 0 && !keys.has("") && keys.size <= maxSingleFetches;
-      await Promise.all([loadOverrides(env), ...(named ? [...keys].map((key) => refresh(env, key)) : [loadFlags(env)])]);
+      const named = followsAudit && about.length > 0 && !keys.has("");
+      await Promise.all([loadOverrides(env), named ? refreshFlags(env, [...keys]) : loadFlags(env)]);
     }),
   );
 }

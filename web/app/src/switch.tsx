@@ -12,6 +12,7 @@ import { asSentence, describeWarning, warningsOf } from "./problems";
 import { actionLabel, riskOf } from "./risk";
 import { namingFlags, WriteEffect } from "./screens/effect";
 import { useTimeline } from "./screens/timeline";
+import { shownFlags } from "./shown-objects";
 import { cacheFlag, flags, staleSeconds } from "./store";
 import { dryRun, isProtected, reportWrite, write } from "./write";
 import { missingRole } from "./permissions";
@@ -125,6 +126,7 @@ export function kill(env: string, keys: string[], { skipped, done }: BulkOptions
     danger: true,
     slowText: "Not killed yet: the servers have not confirmed the kill. Still trying.",
     describeFailure: describeFailedKill,
+    shows: "stop",
     act: async (reason) => {
       const { state, receipt } = await write("FlagService/Kill", { ...request, reason, write: { comment: reason } });
       cacheFlag(env, state);
@@ -237,6 +239,7 @@ export function unkill(env: string, keys: string[], { done }: BulkOptions = {}):
     get risky() {
       return Boolean(risk());
     },
+    shows: [shownFlags(env, keys)],
     act: async (comment) => {
       const confirmed = severalKills().length > 0;
       const { state, receipt } = await write("FlagService/Unkill", { ...request, write: { comment, confirmed } }, proposal);

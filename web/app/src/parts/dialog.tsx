@@ -8,6 +8,7 @@ import { counted } from "../format";
 import { withLocalTimes } from "../local-time";
 import { asSentence, describeProblem, describeWarning, objectOf } from "../problems";
 import { failedBefore } from "../risk";
+import { actOnShown, type Shows } from "../shown";
 import { Icon, type IconName } from "./basics";
 import { ErrorMessage } from "./fields";
 
@@ -38,6 +39,8 @@ export interface DialogOptions {
   slowText?: string;
   /** Words a failure of act as an outcome, which then replaces the effect and the text. */
   describeFailure?: (error: unknown) => string;
+  /** act runs only while these objects, and any effect, are as the dialog shows them. Otherwise the dialog asks again. */
+  shows: Shows;
   act: (answer: string) => Promise<unknown>;
 }
 
@@ -153,7 +156,7 @@ function Dialog({ question }: { question: DialogOptions }) {
     pending.current = true;
     const timer = setTimeout(() => setSlow(true), slowAfterMs);
     try {
-      await question.act(answer.trim()).finally(() => (pending.current = false));
+      await actOnShown(question.shows, () => question.act(answer.trim())).finally(() => (pending.current = false));
       dialog.current?.close();
     } catch (err) {
       const outcome = question.describeFailure?.(err);

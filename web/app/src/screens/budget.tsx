@@ -8,6 +8,8 @@ import { formState, SelectField } from "../parts/choices";
 import { openDialog } from "../parts/dialog";
 import { ErrorMessage, TextField } from "../parts/fields";
 import { compactDuration } from "../policy";
+import { Shown } from "../shown";
+import { required } from "../shown-objects";
 import { numberIn } from "../values";
 import { write } from "../write";
 import { Detail, Section, settingsChanged, useSettings } from "./settings-section";
@@ -125,6 +127,7 @@ function editBudget(env: string, budget: BudgetJson | undefined): void {
       </>
     ),
     action: "Save",
+    shows: [],
     act: async () => {
       await save(form.value);
       settingsChanged(`Saved the error budget of ${env}.`);
@@ -132,14 +135,21 @@ function editBudget(env: string, budget: BudgetJson | undefined): void {
   });
 }
 
-function removeBudget(env: string, expected: BudgetJson): void {
+function removeBudget(env: string, budget: BudgetJson): void {
+  const shown = new Shown(budget, {
+    name: "the error budget",
+    read: async () => required((await api.read("RolloutService/GetBudget", { environment: env })).budget),
+    essence: budgetForm,
+    events: () => [{ environment: env, verb: "environment.budget" }],
+  });
   openDialog({
     title: `Remove the error budget of ${env}?`,
     text: "Rollouts no longer wait for it. If the budget has frozen the environment, that freeze ends.",
     action: "Remove",
     danger: true,
+    shows: [shown],
     act: async () => {
-      await write("RolloutService/SetBudget", { environment: env, budget: "", expected });
+      await write("RolloutService/SetBudget", { environment: env, budget: "", expected: shown.value });
       settingsChanged(`Removed the error budget of ${env}.`);
     },
   });

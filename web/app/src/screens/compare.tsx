@@ -147,11 +147,15 @@ function Form({
     setError("");
     try {
       const planned = { ...experiment, flag: flagKey, controls: audience?.controls };
-      await write("ExperimentService/Put", { environment: env, experiment: planned, write: { expectedRevision: typed.revision } });
+      const { experiment: stored = {} } = await write("ExperimentService/Put", {
+        environment: env,
+        experiment: planned,
+        write: { expectedRevision: typed.revision },
+      });
       input.discard();
       navigate(screen({ experiment: key }));
       if (start) {
-        confirmMove({ ...planned, environment: env }, "start"); // only a stored draft has an effect
+        confirmMove({ ...stored, environment: env }, "start"); // only a stored draft has an effect
       }
     } catch (err) {
       const code = err instanceof ApiError ? err.code : "";

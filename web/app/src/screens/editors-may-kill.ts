@@ -9,6 +9,7 @@ export function letEditorsKill(): void {
     title: `Let editors kill in ${envs.join(", ")}?`,
     text: "Editors can then stop the flags in their scope at once. Unkill still needs an operator. You can change this under Settings.",
     action: "Save",
+    shows: [],
     act: async () => {
       for (const environment of envs) {
         await write("EnvironmentService/SetPolicy", { environment, policy: { editorsMayKill: true }, fields: ["editorsMayKill"] });

@@ -1,11 +1,14 @@
 // The server's rows about what a write does to users. Every draft, review and confirmation begins with it.
-import { useEffect, useState } from "preact/hooks";
+import { useEffect, useLayoutEffect, useMemo, useState } from "preact/hooks";
+import { isTransient } from "../api";
 import type { EffectJson, ProblemJson } from "../api/hoist/v1/common_pb";
 import { arrangeEffect, type EffectLayout, withFlagNames } from "../effect-text";
 import { CodeText, Icon } from "../parts/basics";
 import { errorText } from "../parts/dialog";
 import { asSentence, describeWarning } from "../problems";
 import { failedBefore } from "../risk";
+import { Shown, shownEffects } from "../shown";
+import { currentEnv } from "../store";
 import type { Written } from "../write";
 
 /** The debounce delay of preview requests, in milliseconds. */
@@ -141,9 +144,56 @@ export const namingFlags = ({ receipt, ...written }: Written): Written => ({
   receipt: receipt?.effect ? { ...receipt, effect: withFlagNames(receipt.effect) } : receipt,
 });
 
+/** shownEffect holds the result of a dry run. Its times are not compared, because those of a write that starts now keep advancing. */
+function shownEffect(data: Outcome, load: () => Promise<Outcome>) {
+  const targetsOf = (outcome?: Outcome) => outcome?.effect?.flags?.flatMap(({ key, through = [] }) => [`flag/${key}`, ...through]) ?? [];
+  return new Shown<Omit<Preview<Outcome>, "pending">>(
+    { data },
+    {
+      name: "the effect",
+      read: () =>
+        load().then(
+          (current) => ({ data: current }),
+          (e: unknown) => {
+            if (isTransient(e)) {
+              throw e;
+            }
+            return { error: errorText(e) };
+          },
+        ),
+      essence: ({ data: { effect, warningDetails } = {}, error }) => [
+        Boolean(error),
+        effect?.rows?.map(({ flag, who, before, after }) => [flag, who, before, after]),
+        effect?.stoppedRequests,
+        failedBefore(warningDetails).length,
+      ],
+      events: (before, after) =>
+        [...new Set([...targetsOf(before.data), ...targetsOf(after.data)])].map((target) => ({
+          environment: currentEnv(),
+          target,
+          includeReleases: target.startsWith("flag/"),
+        })),
+    },
+  );
+}
+
+/** ConfirmedEffect shows the result of load in a dialog, which repeats load before it acts. */
+export function ConfirmedEffect({ load, inputs }: { load: () => Promise<Outcome>; inputs: unknown[] }) {
+  const preview = usePreview(load, inputs);
+  const { data } = withoutStale(preview);
+  const shown = useMemo(() => data && shownEffect(data, load), [data]);
+  useLayoutEffect(() => {
+    if (shown) {
+      shownEffects.add(shown);
+      return () => shownEffects.delete(shown);
+    }
+  }, [shown]);
+  return <PreviewedEffect of={shown ? { ...shown.value, pending: false } : preview} />;
+}
+
 /** WriteEffect shows the effect that a dry run reports. It repeats the dry run whenever one of the inputs changes. */
 export function WriteEffect({ dryRun, inputs = [] }: { dryRun: () => Promise<Written>; inputs?: unknown[] }) {
-  return <PreviewedEffect of={usePreview(async () => effectOf(await dryRun()), inputs)} />;
+  return <ConfirmedEffect load={async () => effectOf(await dryRun())} inputs={inputs} />;
 }
 
 /** EnvironmentEffects shows the effect of a write in each of the selected environments. */

@@ -7,6 +7,7 @@ import { counted } from "../format";
 import { CheckField, formState } from "../parts/choices";
 import { errorText, openDialog, toast } from "../parts/dialog";
 import { TextField } from "../parts/fields";
+import { shownEnvironment } from "../shown-objects";
 import { environments, poll } from "../store";
 import { write } from "../write";
 import { readEnvironment, readEnvironments } from "./policy-form";
@@ -24,6 +25,7 @@ export function createEnvironment(): void {
     field: { label: "Key, such as staging", required: true },
     more: () => <NameField name={form.value.name} change={(name) => form.set({ name })} />,
     action: "Create",
+    shows: [],
     act: async (key) => {
       await write("EnvironmentService/Create", { key, name: form.value.name.trim() });
       await poll();
@@ -93,6 +95,7 @@ export function cloneEnvironment(source: string): void {
       </>
     ),
     action: "Clone",
+    shows: [],
     act: async (key) => {
       const progress = done.get(key) ?? {};
       if (!done.has(key)) {
@@ -166,6 +169,7 @@ export function orderEnvironments(): void {
       );
     },
     action: "Save",
+    shows: [],
     act: async () => {
       const current = (await readEnvironments()).map((e) => e.key ?? "");
       if (!sameValue(current, form.value.opened)) {
@@ -190,7 +194,9 @@ function blockerText(e: unknown, key: string): string {
 }
 
 /** deleteEnvironment first makes a dry run, so that the user need not confirm a deletion that the server would reject. */
-export async function deleteEnvironment({ key = "", flags = 0, segments = 0 }: EnvironmentJson): Promise<void> {
+export async function deleteEnvironment(environment: EnvironmentJson): Promise<void> {
+  const { key = "" } = environment;
+  const shown = shownEnvironment(environment, (e) => e.revision);
   try {
     await write("EnvironmentService/Delete", { key, write: { dryRun: true } });
   } catch (e) {
@@ -199,14 +205,19 @@ export async function deleteEnvironment({ key = "", flags = 0, segments = 0 }: E
   }
   openDialog({
     title: `Delete ${key}?`,
-    text:
-      `This deletes ${counted(flags, "flag")} and ${counted(segments, "segment")} with their history. ` +
-      `Only the audit log remains. This cannot be undone.`,
+    get text() {
+      const { flags = 0, segments = 0 } = shown.value;
+      return (
+        `This deletes ${counted(flags, "flag")} and ${counted(segments, "segment")} with their history. ` +
+        `Only the audit log remains. This cannot be undone.`
+      );
+    },
     confirm: key,
     action: "Delete",
     danger: true,
+    shows: [shown],
     act: async () => {
-      await write("EnvironmentService/Delete", { key });
+      await write("EnvironmentService/Delete", { key, write: { expectedRevision: shown.value.revision } });
       const next = new URLSearchParams(screen({ at: "settings" }));
       if (next.get("env") === key) {
         next.delete("env");

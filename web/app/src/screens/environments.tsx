@@ -80,7 +80,7 @@ function RowActions({ environment, freezes = [] }: { environment: EnvironmentJso
         env={key}
         class="btn quiet"
         label={`${action} ${key}`}
-        onClick={() => (frozen ? unfreeze(key) : freeze(key))}
+        onClick={() => (frozen ? unfreeze(key, freezes) : freeze(key))}
       >
         {action}
       </ActionButton>
@@ -183,7 +183,7 @@ function Freezes({ env, freezes }: { env: string; freezes: FreezeJson[] }) {
               env={env}
               class="btn quiet"
               label={`Unfreeze ${freezeSubject(env, f)}`}
-              onClick={() => unfreeze(env, f)}
+              onClick={() => unfreeze(env, freezes, f)}
             >
               Unfreeze
             </ActionButton>

@@ -7,6 +7,7 @@ import { Fact, Variant } from "../parts/basics";
 import { openDialog, toast } from "../parts/dialog";
 import { needsEnabling } from "../plan";
 import { blockersOf, control, csv, displayName, treatments } from "../results";
+import { shownExperiment } from "../shown-objects";
 import { currentEnv, flags } from "../store";
 import { dryRun, isProtected, launchesNeedApproval, showProposal, write } from "../write";
 import { MoveEffect } from "./move-effect";
@@ -52,6 +53,7 @@ function ShipChoice({ x, chosen }: { x: ExperimentJson; chosen: Signal<string> }
 
 export function confirmMove(x: ExperimentJson, name: Move, then?: (x: ExperimentJson | undefined) => void): void {
   const env = x.environment || currentEnv();
+  const shown = shownExperiment(env, x);
   const several = name === "ship" && treatments(x).length > 1;
   // For any other verdict, results.variant is the worse variant.
   const proven = x.results?.verdict === "better" ? x.results.variant : undefined;
@@ -83,13 +85,17 @@ export function confirmMove(x: ExperimentJson, name: Move, then?: (x: Experiment
       (name !== "ship" || best.value) && <MoveEffect dryRun={() => dryRun("ExperimentService/Move", request())} inputs={[best.value]} />,
     text: enable ? `${text} Targeting is turned on with the start.` : text,
     field: q.reason ? { label: "Reason" } : undefined,
-    more: name === "ship" ? () => <ShipChoice x={x} chosen={best} /> : undefined,
+    more: name === "ship" ? () => <ShipChoice x={shown.value} chosen={best} /> : undefined,
     action: proposes ? "Propose" : q.action,
+    shows: name === "pause" ? "stop" : [shown],
     act: async (reason) => {
-      const confirmed = x.results?.blockers?.some((b) => b.variant === best.value && b.code === "guardrail_worse"); // the dialog shows it
+      // The dialog shows a failed guardrail.
+      const confirmed = shown.value.results?.blockers?.some((b) => b.variant === best.value && b.code === "guardrail_worse");
+      // A start that turns targeting on writes two objects, which have no common revision.
+      const expectedRevision = name === "pause" || enable ? undefined : shown.revision;
       const moved = await write(
         "ExperimentService/Move",
-        { ...request(), reason, write: { comment: reason, confirmed } },
+        { ...request(), reason, write: { comment: reason, confirmed, expectedRevision } },
         `${q.action}: ${displayName(x)}`,
       );
       if (!showProposal(moved.receipt)) {
@@ -101,13 +107,16 @@ export function confirmMove(x: ExperimentJson, name: Move, then?: (x: Experiment
 }
 
 function confirmDelete(x: ExperimentJson): void {
+  const environment = x.environment || currentEnv();
+  const shown = shownExperiment(environment, x);
   openDialog({
     title: `Delete ${questionName(x)}?`,
     text: "The experiment has not started, so no users are affected.",
     action: "Delete",
     danger: true,
+    shows: [shown],
     act: async () => {
-      await write("ExperimentService/Delete", { environment: x.environment || currentEnv(), key: x.key });
+      await write("ExperimentService/Delete", { environment, key: x.key, write: { expectedRevision: shown.revision } });
       toast.value = { text: `Deleted: ${displayName(x)}` };
       navigate(screen({ at: "experiments" }));
     },

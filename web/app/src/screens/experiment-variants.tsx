@@ -9,6 +9,7 @@ import { openDialog } from "../parts/dialog";
 import { Diff } from "../parts/diff";
 import { ErrorMessage } from "../parts/fields";
 import { percent, shareName, shares } from "../served";
+import { shownFlags } from "../shown-objects";
 import { cacheFlag, flags } from "../store";
 import { isProtected, reportWrite, write } from "../write";
 
@@ -40,19 +41,21 @@ export function ChooseFlag({ env, flag }: { env: string; flag: string }) {
 }
 
 /** replaceSplit edits the flag so that an audience gets one variant. An experiment needs that variant as its control. */
-function replaceSplit(env: string, { flag = {}, revision }: FlagStateJson, { controls, serve }: Audience): void {
+function replaceSplit(env: string, { flag: opened = {} }: FlagStateJson, { controls, serve }: Audience): void {
+  const shown = shownFlags(env, [opened.key ?? ""]);
+  const current = () => shown.value[0]?.flag ?? opened;
   const largest = shares(serve)
     .filter((s) => s.variant)
     .sort((a, b) => b.percent - a.percent)[0];
-  const control = signal(largest?.variant ?? flag.variants?.[0]?.key ?? "");
+  const control = signal(largest?.variant ?? opened.variants?.[0]?.key ?? "");
   const edited = (): FlagJson => {
-    const then = { variant: control.value };
+    const [flag, then] = [current(), { variant: control.value }];
     return controls === "default"
       ? { ...flag, default: then }
       : { ...flag, rules: flag.rules?.map((r) => (`rule:${r.id}` === controls ? { ...r, then } : r)) };
   };
   openDialog({
-    title: `Replace the split of ${flag.key}?`,
+    title: `Replace the split of ${opened.key}?`,
     text: "This edits the flag before the experiment starts. The whole audience gets the control, and the experiment then assigns users anew.",
     wide: true,
     more: () => (
@@ -60,23 +63,24 @@ function replaceSplit(env: string, { flag = {}, revision }: FlagStateJson, { con
         <div class="field">
           <label for="control">Control</label>
           <select id="control" value={control.value} onChange={(e) => (control.value = e.currentTarget.value)}>
-            {flag.variants?.map((v) => (
+            {current().variants?.map((v) => (
               <option key={v.key}>{v.key}</option>
             ))}
           </select>
         </div>
-        <Diff kind="flag" before={flag} after={edited()} />
+        <Diff kind="flag" before={current()} after={edited()} />
       </>
     ),
     action: isProtected(env) ? "Propose" : "Replace split",
+    shows: [shown],
     act: async () => {
       const { state, receipt } = await write(
         "FlagService/Put",
-        { environment: env, flag: edited(), write: { expectedRevision: revision } },
-        `Serve ${control.value} as the control of ${flag.key}`,
+        { environment: env, flag: edited(), write: { expectedRevision: shown.value[0]?.revision ?? "0" } },
+        `Serve ${control.value} as the control of ${opened.key}`,
       );
       cacheFlag(env, state);
-      reportWrite(receipt, `Saved: ${flag.key}`);
+      reportWrite(receipt, `Saved: ${opened.key}`);
     },
   });
 }

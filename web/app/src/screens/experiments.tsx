@@ -8,6 +8,7 @@ import { Icon, When } from "../parts/basics";
 import { openDialog, toast } from "../parts/dialog";
 import { LoadState } from "../parts/load-state";
 import { splitVerdict, describeMetric, displayName } from "../results";
+import { shownMetric } from "../shown-objects";
 import { environment, currentEnv } from "../store";
 import { write } from "../write";
 import { State } from "./experiment";
@@ -36,6 +37,7 @@ function dropMetric(env: string, m: MetricJson, then: () => void): void {
     text: "Experiments that have started keep their copy of the metric.",
     action: "Delete",
     danger: true,
+    shows: [shownMetric(env, m)],
     act: async () => {
       await write("ExperimentService/DeleteMetric", { environment: env, key: m.key });
       toast.value = { text: `Deleted: ${displayName(m)}` };

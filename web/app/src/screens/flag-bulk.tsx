@@ -18,6 +18,7 @@ import { targetsOf } from "../promotion-paths";
 import { laterTargets, promotedItems } from "../promotion-plan";
 import { warningsOf } from "../problems";
 import { actionLabel, riskOf } from "../risk";
+import { shownFlags } from "../shown-objects";
 import { environments, flags } from "../store";
 import { dryRunAt, isProtected, reportWriteAt, write, writeAt } from "../write";
 import { ItemList } from "./differences";
@@ -49,9 +50,14 @@ export function switchFlags(env: string, selected: string[], enabled: boolean, d
     proposes.value = written.proposed;
     return keys.length > 1 ? namingFlags(written) : written;
   };
-  const states = keys.flatMap((key) => flags.value.get(env)?.get(key) ?? []);
-  const unreleased = states.flatMap(({ flag = {}, exposures }) => (enabled && !exposures && !servesFeature(flag) ? (flag.key ?? []) : []));
-  const risk = () => states.map((state) => riskOf(state, { ...state.flag, enabled }, warnings.value)).find(Boolean);
+  const shown = shownFlags(env, keys);
+  const states = () => shown.value.flatMap((state) => state ?? []);
+  const unreleased = () =>
+    states().flatMap(({ flag = {}, exposures }) => (enabled && !exposures && !servesFeature(flag) ? (flag.key ?? []) : []));
+  const risk = () =>
+    states()
+      .map((state) => riskOf(state, { ...state.flag, enabled }, warnings.value))
+      .find(Boolean);
   openDialog({
     title: `Turn targeting ${word} for ${subject}?`,
     effect: () => <WriteEffect dryRun={preview} inputs={[later.value]} />,
@@ -60,12 +66,12 @@ export function switchFlags(env: string, selected: string[], enabled: boolean, d
     wide: true,
     more: () => (
       <>
-        {unreleased.length > 0 && (
+        {unreleased().length > 0 && (
           <ul class="facts">
             <Fact icon="warn">
-              No users get {listKeys(unreleased)} even with targeting on, because no rule and no default serves the feature. Add a rule or
+              No users get {listKeys(unreleased())} even with targeting on, because no rule and no default serves the feature. Add a rule or
               change the default in{" "}
-              {unreleased.map((key, i) => (
+              {unreleased().map((key, i) => (
                 <span key={key}>
                   {i > 0 && ", "}
                   <a href={screen({ env, flag: key })} onClick={(e) => e.currentTarget.closest("dialog")?.close()}>
@@ -86,6 +92,7 @@ export function switchFlags(env: string, selected: string[], enabled: boolean, d
     get risky() {
       return Boolean(risk());
     },
+    shows: enabled ? [shown] : "stop",
     act: async (comment) => {
       const startAt = startOf(later.value);
       const title = `Turn ${word} ${listKeys(keys)}`;
@@ -176,6 +183,7 @@ export function changeOwner(current: string, keys: string[], done: () => void): 
       </>
     ),
     action: "Save",
+    shows: [],
     act: async () => {
       const owner = typed.value.trim(); // scopes compare owners exactly
       if (!owner) {
@@ -222,6 +230,7 @@ export function editTags(current: string, keys: string[], done: () => void): voi
       </>
     ),
     action: "Save",
+    shows: [],
     act: async () => {
       if (add.value.length + remove.value.length === 0) {
         throw new Error("Enter a tag to add, or choose one to remove.");
@@ -328,6 +337,7 @@ export function promoteFlags(source: string, keys: string[], done: () => void, p
     get action() {
       return policyOf(target.value)?.requiredApprovals ? "Propose" : "Promote";
     },
+    shows: [],
     act: async (reason) => {
       const { comparison, error } = result.value;
       const denied = whyNotAllowed("promotion.open", target.value);

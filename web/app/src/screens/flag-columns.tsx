@@ -45,6 +45,7 @@ export function openColumns(shown: string[], choose: (envs: string[] | undefined
       </fieldset>
     ),
     action: "Apply",
+    shows: [],
     act: () => Promise.resolve(choose(chosen.value)),
   });
 }

@@ -53,6 +53,7 @@ export function duplicateFlag(current: string, source: string): void {
     get action() {
       return [...outcomes.value.values()].some((o) => o.error) ? "Retry" : "Duplicate";
     },
+    shows: [],
     act: async () => {
       const [key, name] = [form.value.key.trim(), form.value.name.trim()];
       const envs = available().filter((env) => form.value.envs.includes(env));

@@ -12,6 +12,7 @@ import { EnvironmentChoice, type Outcomes, succeeded, summarizeOutcomes, writeIn
 import { PagedNames } from "../parts/paged";
 import { whyNotAllowed } from "../permissions";
 import { describeWarning, warningsOf } from "../problems";
+import { shownFlags } from "../shown-objects";
 import { cacheFlag, environments, flags, refresh } from "../store";
 import { isProtected, type Proposal, write, type Written } from "../write";
 import { effectOf, EnvironmentEffects, usePreview } from "./effect";
@@ -141,6 +142,9 @@ export function removeFlags(removal: Removal, current: string, keys: string[], d
     options()
       .filter((o) => !o.unavailable && selected.value.includes(o.env) && !succeeded(outcomes.value.get(o.env)))
       .map((o) => o.env);
+  /** The flags of each environment, as they were when the dialog first checked them or last wrote them. */
+  const shown = new Map([[current, shownFlags(current, keys)]]);
+  const versionOf = (env: string) => `${env} ${keys.map((key) => flags.value.get(env)?.get(key)?.revision).join()}`;
   const checks = new Map<string, Promise<Check>>();
   /** The environments for which the dialog has shown a risk, which the next click therefore confirms. */
   const warned = new Set<string>();
@@ -152,19 +156,21 @@ export function removeFlags(removal: Removal, current: string, keys: string[], d
     return result;
   };
   const check = (env: string) => {
-    const started = checks.get(env) ?? startCheck(env);
-    checks.set(env, started);
+    shown.set(env, shown.get(env) ?? shownFlags(env, keys));
+    const started = checks.get(versionOf(env)) ?? startCheck(env);
+    checks.set(versionOf(env), started);
     return started;
   };
   const removeIn = async (env: string) => {
     const confirmed = warned.has(env);
     for (const key of affectedKeys(removal, env, keys).filter((k) => !proposals.get(env)?.keys.includes(k))) {
       const open = proposals.get(env);
+      const expectedRevision = shown.get(env)?.value[keys.indexOf(key)]?.revision;
       const { state, receipt } = await send(
         removal,
         env,
         key,
-        { comment: comment.value.trim(), confirmed },
+        { comment: comment.value.trim(), confirmed, expectedRevision },
         open ? { replaces: open.receipt.changeId ?? "" } : `${words.action} ${subject}`,
       ).catch((e: unknown) => {
         if (isUnconfirmed(e)) {
@@ -207,7 +213,7 @@ export function removeFlags(removal: Removal, current: string, keys: string[], d
         {removal !== "unarchive" && (
           <ul class="facts" aria-label="Usage" aria-live="polite">
             {pending().map((env) => (
-              <Warnings key={env} env={env} check={() => check(env)} />
+              <Warnings key={versionOf(env)} env={env} check={() => check(env)} />
             ))}
           </ul>
         )}
@@ -221,11 +227,12 @@ export function removeFlags(removal: Removal, current: string, keys: string[], d
       const proposed = pending().filter(isProtected).length;
       return proposed === 0 ? words.action : proposed === pending().length ? `Propose to ${removal}` : `${words.action} and propose`;
     },
+    shows: () => pending().flatMap((env) => shown.get(env) ?? []),
     act: async () => {
       if (pending().length === 0 && ![...outcomes.value.values()].some(succeeded)) {
         throw new Error("Select at least one environment.");
       }
-      await writeInEach(pending(), outcomes, removeIn);
+      await writeInEach(pending(), outcomes, (env) => removeIn(env).finally(() => shown.set(env, shownFlags(env, keys))));
       done?.();
       toast.value = { text: summarizeOutcomes(`${words.done} ${subject}`, outcomes.value) };
     },

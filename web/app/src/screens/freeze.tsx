@@ -8,6 +8,7 @@ import { Icon, actorName, When } from "../parts/basics";
 import { CheckField, formState, SelectField } from "../parts/choices";
 import { openDialog, toast } from "../parts/dialog";
 import { TextField } from "../parts/fields";
+import { Shown } from "../shown";
 import { cluster, environment, self } from "../store";
 import { write } from "../write";
 
@@ -77,6 +78,7 @@ export function freeze(env: string): void {
     ),
     action: "Freeze",
     icon: "pause",
+    shows: "stop",
     act: async (reason) => {
       const { of, flag, length, planned } = form.value;
       const extent = { of, flag: of === "flag" ? flag.trim() : "" };
@@ -87,11 +89,22 @@ export function freeze(env: string): void {
   });
 }
 
-export const unfreeze = (env: string, { of, flag }: Extent = {}) =>
+/** unfreeze ends the freezes that have one extent. freezes are all those that the screen shows. */
+export function unfreeze(env: string, freezes: FreezeJson[], { of, flag }: Extent = {}): void {
+  const ended = (all: FreezeJson[]) => all.filter((f) => (f.of ?? "") === (of ?? "") && (f.flag ?? "") === (flag ?? ""));
+  const shown = new Shown(ended(freezes), {
+    name: "the freeze",
+    read: async () => ended((await api.read("RolloutService/GetBudget", { environment: env })).freezes ?? []),
+    essence: (all) => all,
+    events: () =>
+      ["freeze", "unfreeze"].map((action) => ({ verb: `${of || "environment"}.${action}`, environment: of && of !== "flag" ? "" : env })),
+  });
   openDialog({
     title: `Unfreeze ${freezeSubject(env, { of, flag })}?`,
     text: "Rollouts continue from their current step.",
+    more: () => <Frozen env={env} freezes={shown.value} />,
     action: "Unfreeze",
+    shows: [shown],
     act: async () => {
       const { freeze: remaining } = await write("RolloutService/Unfreeze", { environment: env, of, flag });
       freezeChanges.value++;
@@ -100,13 +113,14 @@ export const unfreeze = (env: string, { of, flag }: Extent = {}) =>
         : { text: `Unfrozen: ${freezeSubject(env, { of, flag })}` };
     },
   });
+}
 
 /** manualFreezes returns the freezes that an operator set on this whole environment. By default, unfreeze ends only those. */
 export const manualFreezes = (freezes: FreezeJson[]) => freezes.filter((f) => !f.of && f.kind !== "budget");
 
 export function FreezeButton({ env, freezes }: { env: string; freezes: FreezeJson[] }) {
   return manualFreezes(freezes).length > 0 ? (
-    <ActionButton verb="environment.unfreeze" env={env} onClick={() => unfreeze(env)}>
+    <ActionButton verb="environment.unfreeze" env={env} onClick={() => unfreeze(env, freezes)}>
       Unfreeze {env}
     </ActionButton>
   ) : (

@@ -13,6 +13,7 @@ import { usePaged } from "../parts/paged";
 import { missingRole } from "../permissions";
 import { usePolled } from "../polled";
 import { samePerson } from "../review-status";
+import { shownGuard } from "../shown-objects";
 import { latestRevision, self } from "../store";
 import { nextAction, unresolvedGuards } from "../unresolved-guards";
 import { write } from "../write";
@@ -48,6 +49,7 @@ export function CancelGuard({ guard: g, quiet }: { guard: GuardJson; quiet?: boo
       text: "The change stays in effect, and is no longer reverted if a metric fails.",
       field: { label: "Reason" },
       action: "Stop watching",
+      shows: [shownGuard(g)],
       act: async (comment) => {
         await write("GuardService/Cancel", { id: g.id, write: { comment } });
         toast.value = { text: "The guard is cancelled. The change stays." };
@@ -81,6 +83,7 @@ export function ResolveGuard({ guard: g, onOwnScreen }: { guard: GuardJson; onOw
       text: "The guard runs again for the same duration. If a metric fails, the change is reverted.",
       field: { label: "Reason" },
       action: "Start measuring",
+      shows: [shownGuard(g)],
       act: async (comment) => {
         await write("GuardService/Measure", { id: g.id, write: { comment } });
         toast.value = { text: "The guard is running again." };
@@ -93,6 +96,7 @@ export function ResolveGuard({ guard: g, onOwnScreen }: { guard: GuardJson; onOw
       text: "The change stays in effect without having passed its guard.",
       field: { label: "Reason" },
       action: "Accept change",
+      shows: [shownGuard(g)],
       act: async (comment) => {
         await write("GuardService/Accept", { id: g.id, write: { comment } });
         toast.value = { text: "The change is accepted." };

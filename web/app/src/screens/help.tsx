@@ -50,6 +50,7 @@ export function openHelp(): void {
     more: () => <Shortcuts />,
     action: "Close",
     informs: true,
+    shows: [],
     act: () => Promise.resolve(),
   });
 }

@@ -224,6 +224,7 @@ export function editIntegration(target?: NotificationTargetJson): void {
       );
     },
     action: target ? "Save" : "Add",
+    shows: [],
     act: async () => {
       const request = entered();
       if (target) {

@@ -8,6 +8,8 @@ import { ActionButton } from "../parts/act";
 import { actorName, Icon, type IconName, When } from "../parts/basics";
 import { CodeBlock } from "../parts/copy";
 import { errorText, openDialog, toast } from "../parts/dialog";
+import { Shown } from "../shown";
+import { required } from "../shown-objects";
 import { write } from "../write";
 import { editIntegration, formats } from "./integration-form";
 import { Detail, SettingsState, Section, settingsChanged, SettingsTable, useSettings } from "./settings-section";
@@ -88,15 +90,24 @@ function TestButton({ target: { key }, quiet }: { target: NotificationTargetJson
   );
 }
 
-function deleteIntegration({ key, status }: NotificationTargetJson): void {
+function deleteIntegration(target: NotificationTargetJson): void {
+  const { key, status } = target;
+  const shown = new Shown(target, {
+    name: `integration ${key}`,
+    read: async () => required((await api.read("NotificationService/Get", { key })).target),
+    essence: (t) => t.revision,
+    events: () => [{ target: `notification/${key}` }],
+    revision: (t) => t.revision,
+  });
   const queuedNote = status?.queued ? `, and loses ${counted(Number(status.queued), "queued notification")}` : "";
   openDialog({
     title: `Delete ${key}?`,
     text: `It receives no further notifications${queuedNote}. Its URL and secret cannot be recovered.`,
     action: "Delete",
     danger: true,
+    shows: [shown],
     act: async () => {
-      await write("NotificationService/Delete", { key });
+      await write("NotificationService/Delete", { key, write: { expectedRevision: shown.revision } });
       navigate(addressOf(), true);
       settingsChanged(`Deleted: ${key}`);
     },

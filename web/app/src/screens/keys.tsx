@@ -99,6 +99,7 @@ export function createSdkKey(initialKind = "srv", env = currentEnv()): void {
       );
     },
     action: "Create",
+    shows: [],
     act: async (name) => {
       const { kind, environment, scope, origins, rate, days } = form.value;
       const request = {
@@ -184,6 +185,7 @@ function createServiceToken(): void {
       );
     },
     action: "Create",
+    shows: [],
     act: async (name) => {
       const { kind, owner, role, environments, scope, groups, actAs, everywhere, days } = form.value;
       if (!name) {

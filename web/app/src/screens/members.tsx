@@ -107,6 +107,7 @@ function addMember(members: TenantMemberJson[], member?: TenantMemberJson): void
       );
     },
     action: member ? "Create" : "Add",
+    shows: [],
     act: async () => {
       const { user, email, role, environments: chosen, scope, groups, days } = form.value;
       const owner = user.trim();

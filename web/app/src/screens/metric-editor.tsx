@@ -1,10 +1,12 @@
 // The dialog that creates or edits an experiment metric.
-import { signal } from "@preact/signals";
+import { computed, signal } from "@preact/signals";
+import { isTaken } from "../api";
 import type { MetricJson } from "../api/hoist/v1/experiment_pb";
 import { Advanced } from "../parts/basics";
 import { openDialog, toast } from "../parts/dialog";
 import { eventSenders } from "../plan-metric";
 import { freeKey, displayName } from "../results";
+import { shownMetric } from "../shown-objects";
 import { numberIn } from "../values";
 import { write } from "../write";
 
@@ -27,25 +29,31 @@ const isSum = (kind: string) => kind === "mean" || kind === "count";
 /** marginLabel returns the label of the margin field, whose unit depends on the kind of metric. */
 const marginLabel = (kind: string) => `Margin, in ${isSum(kind) ? "percent" : "percentage points"}`;
 
+const formOf = (old: MetricJson | undefined) => ({
+  events: "",
+  total: "",
+  ...old?.prometheus,
+  address: old?.prometheus?.source || old?.prometheus?.address || "",
+  cap: String(old?.cap ?? ""),
+  denominator: old?.denominator ?? "",
+  event: old?.event ?? "",
+  kind: old?.prometheus ? "prometheus" : (old?.kind ?? "rate"),
+  threshold: String(old?.threshold ?? ""),
+  good: old?.good ?? "up",
+  window: old?.window || "24h",
+  grace: old?.grace ?? "",
+  from: old?.from ?? "",
+  margin: String(old?.margin ?? ""),
+});
+
+type MetricForm = ReturnType<typeof formOf>;
+
 export function editMetric(env: string, known: MetricJson[], old: MetricJson | undefined, then: (key: string) => void): void {
-  const fields = signal({
-    events: "",
-    total: "",
-    ...old?.prometheus,
-    address: old?.prometheus?.source || old?.prometheus?.address || "",
-    cap: String(old?.cap ?? ""),
-    denominator: old?.denominator ?? "",
-    event: old?.event ?? "",
-    kind: old?.prometheus ? "prometheus" : (old?.kind ?? "rate"),
-    threshold: String(old?.threshold ?? ""),
-    good: old?.good ?? "up",
-    window: old?.window || "24h",
-    grace: old?.grace ?? "",
-    from: old?.from ?? "",
-    margin: String(old?.margin ?? ""),
-  });
-  const put = (name: keyof typeof fields.value) => (e: { currentTarget: { value: string } }) =>
-    (fields.value = { ...fields.value, [name]: e.currentTarget.value });
+  const shown = old && shownMetric(env, old);
+  const edits = signal<Partial<MetricForm>>({});
+  const fields = computed(() => ({ ...formOf(shown?.value), ...edits.value }));
+  const put = (name: keyof MetricForm) => (e: { currentTarget: { value: string } }) =>
+    (edits.value = { ...edits.value, [name]: e.currentTarget.value });
   openDialog({
     title: old ? `Edit ${displayName(old)}` : "New metric",
     text: old ? "Experiments that have started keep the previous definition." : "A metric counts an event that your application reports.",
@@ -147,7 +155,9 @@ export function editMetric(env: string, known: MetricJson[], old: MetricJson | u
       );
     },
     action: "Save",
-    act: async (name) => {
+    shows: shown ? [shown] : [],
+    act: async (typedName) => {
+      const name = shown && typedName === displayName(old) ? displayName(shown.value) : typedName;
       const { event, kind, threshold, good, window, grace, margin, address, events, total, cap, denominator, from } = fields.value;
       const key = old?.key ?? freeKey(name, new Set(known.map((m) => m.key ?? "")), "metric");
       const limit = kind === "quantile" ? { threshold: numberIn("Limit", threshold) } : {};
@@ -167,6 +177,11 @@ export function editMetric(env: string, known: MetricJson[], old: MetricJson | u
           ...limit,
           ...sums,
         },
+        write: old ? undefined : { expectedRevision: "0" },
+      }).catch((e: unknown) => {
+        throw isTaken(e)
+          ? new Error(`Not saved: another user has just created the metric ${key}. Use that metric, or choose another name.`)
+          : e;
       });
       toast.value = { text: `Saved: ${name}` };
       then(key);

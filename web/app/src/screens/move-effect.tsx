@@ -1,6 +1,6 @@
 // The effect of an action on a rollout or an experiment.
 import type { Written } from "../write";
-import { effectOf, PreviewedEffect, usePreview } from "./effect";
+import { ConfirmedEffect, effectOf } from "./effect";
 
 /** moveEffectOf returns the effect of a dry run. An action that edits no flag and no override, such as the pause of a rollout, has none. */
 export function moveEffectOf(written: Written) {
@@ -12,5 +12,5 @@ export function moveEffectOf(written: Written) {
 
 /** MoveEffect shows the effect that a dry run reports. The confirm button never waits for it. */
 export function MoveEffect({ dryRun, inputs = [] }: { dryRun: () => Promise<Written>; inputs?: unknown[] }) {
-  return <PreviewedEffect of={usePreview(async () => moveEffectOf(await dryRun()), inputs)} />;
+  return <ConfirmedEffect load={async () => moveEffectOf(await dryRun())} inputs={inputs} />;
 }

@@ -1,6 +1,6 @@
 // The New flag dialog. It creates a flag or config in several environments.
 import { type Signal, signal } from "@preact/signals";
-import { ApiError } from "../api";
+import { ApiError, isTaken } from "../api";
 import type { ProblemJson } from "../api/hoist/v1/common_pb";
 import type { FlagJson } from "../api/hoist/v1/flag_pb";
 import { navigate, screen } from "../address";
@@ -269,7 +269,7 @@ export async function createFlag(env: string, flag: FlagJson, { request }: { req
     cacheFlag(env, state);
     return receipt;
   } catch (e) {
-    throw e instanceof ApiError && e.code === "EXISTS" ? new Error(`Flag ${flag.key} already exists in ${env}.`) : e;
+    throw isTaken(e) ? new Error(`Flag ${flag.key} already exists in ${env}.`) : e;
   }
 }
 
@@ -342,6 +342,7 @@ export function editNewFlag(
       </>
     ),
     action: request || isProtected(env) ? "Propose" : "Create",
+    shows: [],
     act: async () => {
       const sent = form.value;
       await checkForm(sent, [env], change);
@@ -367,6 +368,7 @@ export function createTurnedOff(env: string, source: string, original: FlagJson)
       original.off &&
       startsRolloutsDirectly(env) && <RolloutOption envs={[env]} checked={prepare.value} change={(checked) => (prepare.value = checked)} />,
     action: isProtected(env) ? "Propose" : "Create",
+    shows: [],
     act: async () => {
       if (!showProposal(await createFlag(env, flag()))) {
         toast.value = { text: `Created ${original.key} in ${env}.` };
@@ -419,6 +421,7 @@ export function newFlag(current: string): void {
     get action() {
       return [...outcomes.value.values()].some((o) => o.error) ? "Retry" : "Create";
     },
+    shows: [],
     act: async () => {
       const sent = form.value;
       const envs = available().filter((env) => sent.envs.includes(env));

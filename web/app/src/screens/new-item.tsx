@@ -132,6 +132,7 @@ export function editNewItem(change: ChangeJson, item: ChangedItemJson, done: () 
       </>
     ),
     action: "Propose",
+    shows: [],
     act: async () => {
       const { receipt } = await form.send(request ? await proposalFor(edited.value, "") : { title: change.title ?? "", always: true });
       showProposal(receipt, Boolean(request));

@@ -3,6 +3,7 @@ import type { OffboardReportJson, PendingItemJson } from "../api/hoist/v1/member
 import type { TokenJson } from "../api/hoist/v1/token_pb";
 import { counted } from "../format";
 import { errorText, openDialog, toast } from "../parts/dialog";
+import { Shown } from "../shown";
 import { self } from "../store";
 import { write } from "../write";
 import { settingsChanged } from "./settings-section";
@@ -61,15 +62,25 @@ function Report({ report }: { report: OffboardReportJson }) {
 
 export async function offboard(user: string): Promise<void> {
   try {
-    const { report = {} } = await write("MemberService/Offboard", { user, write: { dryRun: true } });
+    const read = async () => (await write("MemberService/Offboard", { user, write: { dryRun: true } })).report ?? {};
+    const shown = new Shown(await read(), {
+      name: "what the offboarding affects",
+      read,
+      essence: (r) => [
+        r.users,
+        ...[r.revokedTokens, r.serviceTokens, r.createdTokens, r.voidApprovals].map((all) => all?.map((x) => x.id)),
+      ],
+      events: () => [{ verb: "token.create" }, { verb: "token.revoke" }, { user, omitWorkloadSignIns: true }],
+    });
     openDialog({
-      title: `Offboard ${report.users?.join(" and ") || user}?`,
+      title: `Offboard ${shown.value.users?.join(" and ") || user}?`,
       text: "This applies immediately, also in protected environments, and cannot be undone.",
       wide: true,
       field: { label: "Reason" },
-      more: () => <Report report={report} />,
+      more: () => <Report report={shown.value} />,
       action: "Offboard",
       danger: true,
+      shows: [shown],
       act: async (reason) => {
         await write("MemberService/Offboard", { user, reason });
         settingsChanged(`Offboarded: ${user}`);

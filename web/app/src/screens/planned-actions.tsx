@@ -9,6 +9,7 @@ import { CodeText } from "../parts/basics";
 import { onDemand, openDialog } from "../parts/dialog";
 import type { Verb } from "../permissions";
 import { isReturn, type PlannedChange } from "../planned";
+import { shownFlags, shownSchedules } from "../shown-objects";
 import { loadReviews } from "../store";
 import { dryRun, isProtected, reportWrite, write } from "../write";
 import { WriteEffect } from "./effect";
@@ -42,6 +43,7 @@ export function confirmScheduleAction(
     ),
     action: isProtected(env) ? "Propose" : `${verb} the change`,
     dismiss: "Back",
+    shows: method === "Pause" ? "stop" : [shownSchedules(env, schedules), shownFlags(env, [flag.key ?? ""])],
     act: async () => {
       const written = await write(`ScheduleService/${method}`, request, `${verb} a planned change of ${flag.key}`);
       reportWrite(written.receipt, written.plannedWrite?.status === "not scheduled" ? "It waits for approval." : done);

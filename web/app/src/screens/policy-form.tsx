@@ -7,6 +7,7 @@ import { openDialog } from "../parts/dialog";
 import { TextField } from "../parts/fields";
 import { type Policy, type PolicyForm, policyForm, policyLabels, policyOf, policyValue, rolloutModes } from "../policy";
 import { policyGaps } from "../protection";
+import { shownEnvironment } from "../shown-objects";
 import { poll } from "../store";
 import { write } from "../write";
 import { environmentKeys, settingsChanged } from "./settings-section";
@@ -179,6 +180,7 @@ export function editPolicy({ key = "", policy: opened = {} }: EnvironmentJson): 
     wide: true,
     more: () => <PolicyFields env={key} value={form.value} set={form.set} />,
     action: "Save",
+    shows: [],
     act: async () => {
       await save(policyOf(form.value, opened));
       await poll();
@@ -187,14 +189,17 @@ export function editPolicy({ key = "", policy: opened = {} }: EnvironmentJson): 
   });
 }
 
-export function resetPolicy({ key = "", policy: opened }: EnvironmentJson): void {
+export function resetPolicy(environment: EnvironmentJson): void {
+  const { key = "" } = environment;
+  const shown = shownEnvironment(environment, (e) => e.policy);
   openDialog({
     title: `Reset the policy of ${key}?`,
     text: "By default, an environment requires one approval, or none if it is the first and is not protected. It accepts promotions from the preceding one. Only production is protected, so its rollouts need approval. All other settings are removed.",
     action: "Reset",
     danger: true,
+    shows: [shown],
     act: async () => {
-      await write("EnvironmentService/SetPolicy", { environment: key, defaults: true, expected: opened });
+      await write("EnvironmentService/SetPolicy", { environment: key, defaults: true, expected: shown.value.policy });
       await poll();
       settingsChanged(`Reset the policy of ${key}.`);
     },

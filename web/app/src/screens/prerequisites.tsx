@@ -50,6 +50,7 @@ export function addPrerequisite({ env, flag, change }: FlagEditor): void {
       </div>
     ),
     action: "Add",
+    shows: [],
     act: () => {
       const key = typed.value.trim();
       const required = candidates.find((f) => f.key === key);

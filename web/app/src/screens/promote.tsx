@@ -29,6 +29,7 @@ import {
   ownItem,
   promotedItems,
 } from "../promotion-plan";
+import { requireUnchanged, Shown } from "../shown";
 import { environments } from "../store";
 import { write } from "../write";
 import { ItemList, LastWrites } from "./differences";
@@ -254,10 +255,27 @@ export async function confirmCreated(created: PromotionJson, edited?: PromotionJ
   }
 }
 
+/** reloadSelection compares the environments again, and picks the same keys. */
+async function reloadSelection(selection: Selection): Promise<Selection> {
+  const comparison = await loadComparison(selection.comparison.source, selection.comparison.target);
+  const current = new Map(comparison.candidates.map((c) => [`${c.kind}/${c.key}`, c]));
+  return { ...selection, comparison, picked: selection.picked.flatMap((c) => current.get(`${c.kind}/${c.key}`) ?? []) };
+}
+
+const shownSelection = (selection: Selection) =>
+  new Shown(selection, {
+    name: "the diff",
+    read: () => reloadSelection(selection),
+    essence: ({ picked, replaced, force }) => promotedItems(picked, replaced, force).map((item) => [item.key, item.before, item.after]),
+    events: ({ comparison: { source, target }, picked }) =>
+      picked.flatMap(({ key }) => [source, target].map((environment) => ({ environment, target: `flag/${key}` }))),
+    revision: ({ comparison: c }) => String(Math.max(Number(c.sourceRevision ?? 0), Number(c.targetRevision ?? 0))),
+  });
+
 /** promote creates a promotion and returns the outcome. It executes it if it needs no approval and both environments are as compared. */
 export async function promote(selection: Selection, notes: string, edited?: PromotionJson): Promise<string> {
   const { comparison, picked, replaced, force } = selection;
-  const { source, target, sourceRevision, targetRevision } = comparison;
+  const { source, target } = comparison;
   const leftOut = force ? undefined : picked.find((c) => isLeftOut(ownItem(c)) && promotedItems([c], replaced).length === 0);
   if (leftOut) {
     throw new Error(`Not promoted: ${ownItem(leftOut)?.kept}. Deselect it, or force an equal copy.`);
@@ -265,6 +283,9 @@ export async function promote(selection: Selection, notes: string, edited?: Prom
   if (promotedItems(picked, replaced, force).length === 0) {
     throw new Error(`Nothing would change in ${target}: only segments differ. Select a segment to replace its members.`);
   }
+  const shown = shownSelection(selection);
+  await requireUnchanged([shown]);
+  const { sourceRevision, targetRevision } = shown.value.comparison;
   const options = keptOptions(edited);
   const { startAt } = options;
   const { promotion = {} } = await createPromotion(selection, { notes, write: options });
@@ -320,10 +341,12 @@ function confirmTargets(first: Selection, others: CheckedFlags[], notes: string,
         </section>
       )),
     action: plans.every((p) => needsApproval(p.target)) ? "Propose" : "Promote",
+    shows: [],
     act: async () => {
       const outcomes = () => plans.map((p) => p.outcome).filter(Boolean);
       for (const plan of plans.filter((p) => itemsOf(p.selection.value).length > 0 && !p.outcome)) {
-        plan.outcome = await promote(plan.selection.value, notes).catch((e: unknown) => {
+        plan.outcome = await promote(plan.selection.value, notes).catch(async (e: unknown) => {
+          plan.selection.value = await reloadSelection(plan.selection.value).catch(() => plan.selection.value); // e is reported instead
           throw new Error([...outcomes(), `Stopped at ${plan.target}. ${errorText(e)}`].join(" "));
         });
       }

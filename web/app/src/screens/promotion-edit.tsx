@@ -71,6 +71,7 @@ export function editPromotion(edited: PromotionJson): void {
       </>
     ),
     action: "Propose",
+    shows: [],
     act: async () => {
       const { promotion = {} } = await create(false);
       await confirmCreated(promotion, edited);

@@ -4,10 +4,12 @@ import { signal } from "@preact/signals";
 import { api, isNotFound, isUnconfirmed } from "../api";
 import type { ChangedItemJson, ChangeJson } from "../api/hoist/v1/change_pb";
 import type { FlagJson } from "../api/hoist/v1/flag_pb";
+import type { SegmentJson } from "../api/hoist/v1/segment_pb";
 import { decodeRecord } from "../diff";
 import { counted } from "../format";
 import { conflictName, type Merge, mergeFlag, mergeSegment } from "../merge";
 import { errorText, openDialog } from "../parts/dialog";
+import { Shown } from "../shown";
 import { definitionKind } from "./differences";
 import { proposalFor, requestOf } from "../change-draft";
 import { actionOf } from "../plan-lines";
@@ -15,6 +17,8 @@ import { type Proposal, showProposal, write, type Written } from "../write";
 import { withRemovedEnds } from "../draft-edits";
 
 interface RebuiltWrite {
+  /** The definition that the write stores. */
+  merged?: FlagJson | SegmentJson;
   send: (proposal: Proposal, confirmed: boolean) => Promise<Written>;
   /** The later edits that the write undoes. */
   overwrites?: string[];
@@ -85,7 +89,7 @@ function rebuilder(
         mergeFlag,
         api.read("FlagService/Get", target).then((r) => r.state?.flag),
       );
-      return { overwrites, send: (p) => write("FlagService/Put", { environment, flag }, p) };
+      return { overwrites, merged: flag, send: (p) => write("FlagService/Put", { environment, flag }, p) };
     };
   }
   if (kind === "segment" && item.after) {
@@ -96,7 +100,7 @@ function rebuilder(
         mergeSegment,
         api.read("SegmentService/Get", target).then((r) => r.state?.segment),
       );
-      return { overwrites, send: (p) => write("SegmentService/Put", { environment, segment }, p) };
+      return { overwrites, merged: segment, send: (p) => write("SegmentService/Put", { environment, segment }, p) };
     };
   }
   if (item.verb === "flag.unkill") {
@@ -130,8 +134,14 @@ export async function proposeAgain(change: ChangeJson, done: () => void): Promis
   const { title = "", environment = "", items = [] } = change;
   const request = requestOf(change, true);
   const ordered = [...items].sort((a, b) => Number(startsFirst(b, items)) - Number(startsFirst(a, items)));
-  const writes = await Promise.all(ordered.map(async (item) => ({ key: item.key, ...(await rebuilder(environment, item, items)?.()) })));
-  const overwritten = writes.filter((w) => w.overwrites?.length).map((w) => `${w.key} (${w.overwrites?.join("; ")})`);
+  const read = () => Promise.all(ordered.map(async (item) => ({ key: item.key, ...(await rebuilder(environment, item, items)?.()) })));
+  const shown = new Shown(await read(), {
+    name: "an item of the request",
+    read,
+    essence: (writes) => writes.map((w) => [w.merged, w.overwrites]),
+    events: () => items.map(({ kind, key }) => ({ environment, target: `${kind === "config" ? "flag" : kind}/${key}` })),
+  });
+  const overwritten = () => shown.value.filter((w) => w.overwrites?.length).map((w) => `${w.key} (${w.overwrites?.join("; ")})`);
   const versions = `the current ${items.length === 1 ? "version of its item" : "versions of its items"}`;
   const result = request
     ? `The request is updated to ${versions}. It keeps its discussion and loses its approvals.`
@@ -141,11 +151,15 @@ export async function proposeAgain(change: ChangeJson, done: () => void): Promis
   const confirms = signal(false); // the dialog shows the risk for which the next write was rejected
   openDialog({
     title: "Propose this request again?",
-    text: `${result}${overwritten.length > 0 ? ` It then overwrites later edits of ${overwritten.join(", ")}.` : ""}`,
+    get text() {
+      return `${result}${overwritten().length > 0 ? ` It then overwrites later edits of ${overwritten().join(", ")}.` : ""}`;
+    },
     get action() {
       return confirms.value ? "Propose anyway" : "Propose";
     },
+    shows: () => (sent === 0 ? [shown] : []),
     act: async () => {
+      const writes = shown.value;
       try {
         // The first write replaces the content, and the others are added to it. A retry continues after the last success.
         for (const { send } of writes.slice(sent)) {

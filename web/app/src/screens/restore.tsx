@@ -11,6 +11,8 @@ import { Diff } from "../parts/diff";
 import { type Later, startOf, WhenField } from "../parts/when-field";
 import { describeWarning, warningsOf } from "../problems";
 import { actionLabel, riskOf } from "../risk";
+import { Shown } from "../shown";
+import { shownFlags } from "../shown-objects";
 import { cacheFlag, flags, rolloutsOf } from "../store";
 import { loadEvents, loadVersions, type ObjectRef } from "../versions";
 import { dryRunAt, isProtected, reportWriteAt, writeAt, type Written } from "../write";
@@ -23,14 +25,20 @@ import { missingRole } from "../permissions";
 /** The server rejects a restore or a revert with one of these warnings, unless its author has confirmed it. */
 export const confirmedCodes = ["weakened-kill", "in-use", "possibly-in-use", "usage-unknown"];
 
-/** confirmRestore shows the diff from the current version to an earlier one. The write fails if current is no longer the newest version. */
+/** confirmRestore shows the diff from the current version to an earlier one. */
 export function confirmRestore(
   { kind, env, key }: ObjectRef,
   current: VersionJson,
   earlier: VersionJson,
   verb: "Restore" | "Undo" = "Restore",
 ): void {
-  const [before, after] = [decodeRecord(current.record), decodeRecord(earlier.record)];
+  const shown = new Shown(current, {
+    name: `${kind} ${key}`,
+    read: async () => (await loadVersions({ kind, env, key }, 1))[0] ?? current,
+    essence: (version) => version.revision,
+    events: () => [{ environment: env, target: `${kind === "segment" ? kind : "flag"}/${key}` }],
+    revision: (version) => version.revision,
+  });
   const proposes = signal(isProtected(env));
   const later = signal<Later>(undefined);
   const procedure = kind === "segment" ? "SegmentService/Restore" : "FlagService/Restore";
@@ -44,7 +52,6 @@ export function confirmRestore(
     }
     return rolloutsOf(env, key).length > 0 ? " Its rollout continues." : "";
   };
-  const override = describeOverride();
   const version = { environment: env, key, revision: earlier.revision };
   const warnings = signal<ProblemJson[]>([]);
   const preview = async () => {
@@ -63,7 +70,9 @@ export function confirmRestore(
   openDialog({
     title: verb === "Undo" ? `Undo the last edit of ${key}?` : `Restore this version of ${key}?`,
     effect: () => <WriteEffect dryRun={preview} inputs={[later.value]} />,
-    text: `${proposes.value ? "This opens a change request to restore" : "This restores"} the version of ${saved} in ${env}.${override}`,
+    get text() {
+      return `${proposes.value ? "This opens a change request to restore" : "This restores"} the version of ${saved} in ${env}.${describeOverride()}`;
+    },
     wide: true,
     field: { label: "Reason" },
     more: () => (
@@ -77,7 +86,7 @@ export function confirmRestore(
             ))}
           </ul>
         )}
-        <Diff kind={kind} before={before} after={after} />
+        <Diff kind={kind} before={decodeRecord(shown.value.record)} after={decodeRecord(earlier.record)} />
         <WhenField id="restore-at" later={later.value} change={(time) => (later.value = time)} />
       </>
     ),
@@ -87,10 +96,11 @@ export function confirmRestore(
     get risky() {
       return Boolean(risk()) || toConfirm().length > 0;
     },
+    shows: [shown, ...(kind === "segment" ? [] : [shownFlags(env, [key])])],
     act: async (comment) => {
       const request = {
         ...version,
-        write: { expectedRevision: before ? current.revision : "0", comment, confirmed: toConfirm().length > 0 },
+        write: { expectedRevision: shown.value.record ? shown.revision : "0", comment, confirmed: toConfirm().length > 0 },
       };
       const title = verb === "Undo" ? `Undo the last edit of ${key}` : `${key}: restore an earlier version`;
       const startAt = startOf(later.value);

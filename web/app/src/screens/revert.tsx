@@ -1,16 +1,16 @@
 // The dialogs that revert an environment to an earlier time, or a promotion. Both show the diff first.
-import { api, ApiError } from "../api";
+import { api } from "../api";
 import type { ChangedItemJson } from "../api/hoist/v1/change_pb";
 import type { ReceiptJson } from "../api/hoist/v1/common_pb";
 import type { DiffRevertResponseJson } from "../api/hoist/v1/history_pb";
 import type { ManifestChangeJson } from "../api/hoist/v1/manifest_pb";
 import { navigate, screen } from "../address";
-import { same } from "../draft";
 import { describeWarning, revertNotes, warningsOf } from "../problems";
 import { counted } from "../format";
 import { formatInstant } from "../local-time";
 import { Icon } from "../parts/basics";
 import { openDialog, toast } from "../parts/dialog";
+import { Shown } from "../shown";
 import { loadVersions } from "../versions";
 import { dryRun, isProtected, showProposal, write } from "../write";
 import { definitionKind, ItemList } from "./differences";
@@ -49,47 +49,55 @@ async function loadItem(env: string, plan: DiffRevertResponseJson, change: Manif
   return before === after ? item : { ...item, before, after };
 }
 
-/** confirmEnvironmentRevert reverts exactly the diff that it shows: the write fails if the environment has changed since. */
-export async function confirmEnvironmentRevert(env: string, at: string): Promise<void> {
+async function loadEnvironmentRevert(env: string, at: string) {
   const plan = await api.read("HistoryService/DiffRevert", { environment: env, at });
   const items = await Promise.all((plan.changes ?? []).map((change, i) => loadItem(env, plan, change, i)));
-  const notes = revertNotes(plan.notes);
+  // The write reports the error.
+  const preview = items.length > 0 ? await dryRun("HistoryService/Revert", { environment: env, at }).catch(() => undefined) : undefined;
+  return { plan, items, preview, notes: [...revertNotes(plan.notes), ...risksOf(preview?.receipt)] };
+}
+
+export async function confirmEnvironmentRevert(env: string, at: string): Promise<void> {
+  const read = () => loadEnvironmentRevert(env, at);
+  const shown = new Shown(await read(), {
+    name: env,
+    read,
+    essence: ({ items, preview }) => [items, risksOf(preview?.receipt).length],
+    events: () => [{ environment: env }],
+    revision: ({ plan }) => plan.environmentRevision,
+  });
   const time = formatInstant(at);
-  if (items.length === 0) {
-    toast.value = { harm: true, text: [`Nothing can be reverted in ${env} since ${time}.`, ...notes].join("\n") };
+  if (shown.value.items.length === 0) {
+    toast.value = { harm: true, text: [`Nothing can be reverted in ${env} since ${time}.`, ...shown.value.notes].join("\n") };
     return;
   }
-  const preview = await dryRun("HistoryService/Revert", { environment: env, at }).catch(() => undefined); // the write reports the error
-  notes.push(...risksOf(preview?.receipt));
   const propose = isProtected(env);
   const subject = propose ? "This opens a change request that changes" : "This changes";
   openDialog({
     title: `Revert ${env} to ${time}?`,
-    effect: () => plan.effect && <Effect effect={plan.effect} />,
-    text: `${subject} ${counted(items.length, "item")} in one atomic write. Kills, rollouts and experiments stay in effect.`,
+    effect: () => shown.value.plan.effect && <Effect effect={shown.value.plan.effect} />,
+    get text() {
+      return `${subject} ${counted(shown.value.items.length, "item")} in one atomic write. Kills, rollouts and experiments stay in effect.`;
+    },
     wide: true,
     field: { label: "Reason" },
     more: () => (
       <div class="stack">
-        {notes.map((note) => (
+        {shown.value.notes.map((note) => (
           <Note key={note} text={note} />
         ))}
-        <ItemList items={items} env={env} linked={false} />
+        <ItemList items={shown.value.items} env={env} linked={false} />
       </div>
     ),
     action: propose ? "Propose" : "Revert",
     danger: !propose,
+    shows: [shown],
     act: async (comment) => {
-      const revert = write(
+      const { receipt } = await write(
         "HistoryService/Revert",
-        { environment: env, at, write: { expectedRevision: plan.environmentRevision, comment, confirmed: Boolean(preview) } },
+        { environment: env, at, write: { expectedRevision: shown.revision, comment, confirmed: Boolean(shown.value.preview) } },
         `Revert to ${time}`,
       );
-      const { receipt } = await revert.catch((e: unknown) => {
-        throw e instanceof ApiError && e.code === "CONFLICT"
-          ? new Error(`Nothing was reverted: ${env} has changed since this diff was made. Cancel, and open the revert again.`)
-          : e;
-      });
       if (!showProposal(receipt)) {
         toast.value = { text: `${env} is reverted to ${time}.` };
       }
@@ -97,22 +105,12 @@ export async function confirmEnvironmentRevert(env: string, at: string): Promise
   });
 }
 
-/**
- * confirmPromotionRevert shows what a revert restores. Items that were edited since the promotion are overwritten only after a second
- * confirmation.
- */
-export async function confirmPromotionRevert(id: string, done: () => void): Promise<void> {
+async function loadPromotionRevert(id: string) {
   const [{ promotion = {} }, { items: edited = [] }, preview] = await Promise.all([
     api.read("PromotionService/Get", { id }),
     api.read("PromotionService/Drift", { id }),
     dryRun("PromotionService/Move", { id, move: "rollback", force: true }),
   ]);
-  const env = promotion.targetEnvironment;
-  const needsApproval = !preview.receipt?.items; // the dry run has only recorded the request
-  if (needsApproval && promotion.rollbackChangeId && edited.length === 0) {
-    navigate(screen({ review: promotion.rollbackChangeId }));
-    return;
-  }
   const items = (promotion.items ?? []).map((item): ChangedItemJson => {
     const edit = edited.find((e) => e.key === item.key && definitionKind(e.kind) === definitionKind(item.kind));
     return {
@@ -123,11 +121,37 @@ export async function confirmPromotionRevert(id: string, done: () => void): Prom
       change: item.before ? "modified" : "removed",
     };
   });
-  const risks = risksOf(preview.receipt);
-  const policyWarning = warningsOf(preview.receipt).find((w) => w.code === "needs-approval" || w.code === "emergency");
+  const needsApproval = !preview.receipt?.items; // the dry run has only recorded the request
+  return { promotion, items, edited, receipt: preview.receipt, risks: risksOf(preview.receipt), needsApproval };
+}
+
+/**
+ * confirmPromotionRevert shows what a revert restores. Items that were edited since the promotion are overwritten only after a second
+ * confirmation.
+ */
+export async function confirmPromotionRevert(id: string, done: () => void): Promise<void> {
+  const read = () => loadPromotionRevert(id);
+  const opened = await read();
+  const {
+    promotion: { targetEnvironment: env, rollbackChangeId },
+    items,
+    needsApproval,
+  } = opened;
+  if (needsApproval && rollbackChangeId && opened.edited.length === 0) {
+    navigate(screen({ review: rollbackChangeId }));
+    return;
+  }
+  const shown = new Shown(opened, {
+    name: "what the revert overwrites",
+    read,
+    essence: (r) => [r.items, r.risks.length, r.needsApproval],
+    events: (_, { edited }) =>
+      edited.map(({ kind, key }) => ({ environment: env, target: `${kind === "segment" ? kind : "flag"}/${key}` })),
+  });
+  const policyWarning = warningsOf(opened.receipt).find((w) => w.code === "needs-approval" || w.code === "emergency");
   openDialog({
     title: "Revert this promotion?",
-    effect: () => preview.receipt?.effect && <Effect effect={preview.receipt.effect} />,
+    effect: () => shown.value.receipt?.effect && <Effect effect={shown.value.receipt.effect} />,
     text: needsApproval
       ? `This opens a change request for the previous definitions of ${counted(items.length, "item")} in ${env}. It needs approval.`
       : `This restores the previous definitions of ${counted(items.length, "item")} in ${env}.`,
@@ -136,23 +160,23 @@ export async function confirmPromotionRevert(id: string, done: () => void): Prom
     more: () => (
       <div class="stack">
         {policyWarning && <p class="note">{describeWarning(policyWarning)}</p>}
-        {risks.map((risk) => (
+        {shown.value.risks.map((risk) => (
           <Note key={risk} text={risk} />
         ))}
-        {edited.length > 0 && (
+        {shown.value.edited.length > 0 && (
           <label class="inline note harm">
-            <input type="checkbox" required /> Overwrite the edits that were made after the promotion: {edited.map((e) => e.key).join(", ")}
+            <input type="checkbox" required /> Overwrite the edits that were made after the promotion:{" "}
+            {shown.value.edited.map((e) => e.key).join(", ")}
           </label>
         )}
-        <ItemList items={items} env={env} linked={false} />
+        <ItemList items={shown.value.items} env={env} linked={false} />
       </div>
     ),
     action: needsApproval ? "Propose" : "Revert",
     danger: !needsApproval,
+    shows: [shown],
     act: async (comment) => {
-      if (edited.length > 0 && !same((await api.read("PromotionService/Drift", { id })).items, edited)) {
-        throw new Error(`Nothing was reverted: ${env} has changed since this diff was made. Cancel, and open the revert again.`);
-      }
+      const { edited, risks } = shown.value;
       const response = await write("PromotionService/Move", {
         id,
         move: "rollback",

@@ -25,9 +25,10 @@ import {
   startsLater,
   validApprovals,
 } from "../review-status";
+import { shownChange } from "../shown-objects";
 import { self } from "../store";
 import { dryRun, write } from "../write";
-import { WriteEffect } from "./effect";
+import { WriteEffect, Effect } from "./effect";
 import { GuardResult } from "./guards";
 import { confirmPromotionRevert } from "./revert";
 import { editActions, editAlternative, type RequestAction, unblockActions } from "./review-remedies";
@@ -66,11 +67,17 @@ async function approveAndApply(change: ChangeJson, comment: string): Promise<str
   return `Approved and applied: ${change.title}`;
 }
 
+/** EditedEffect shows the effect of a request that was edited behind a dialog, which covers the new diff. */
+const EditedEffect = ({ opened, current }: { opened: ChangeJson; current: ChangeJson }) =>
+  current.diffHash !== opened.diffHash && current.effect ? <Effect effect={current.effect} /> : null;
+
 function confirmSchedule(change: ChangeJson, done: () => void): void {
+  const shown = shownChange(change);
   const planned = change.scheduledAt ?? change.startAt;
   const time = signal(planned ? toLocalInput(planned) : "");
   openDialog({
     title: "Schedule this change",
+    effect: () => <EditedEffect opened={change} current={shown.value} />,
     text:
       `It is applied to ${change.environment} automatically, unless something blocks it by then.` +
       (change.startAt && change.requiredApprovals ? ` A time before ${formatInstant(change.startAt)} needs new approvals.` : ""),
@@ -81,6 +88,7 @@ function confirmSchedule(change: ChangeJson, done: () => void): void {
       </div>
     ),
     action: "Schedule",
+    shows: [shown],
     act: async () => {
       const scheduledAt = fromLocalInput(time.value);
       if (!scheduledAt) {
@@ -89,7 +97,7 @@ function confirmSchedule(change: ChangeJson, done: () => void): void {
       if (Date.parse(scheduledAt) <= Date.now()) {
         throw new Error("Enter a time in the future.");
       }
-      const move = { id: change.id, move: "schedule", scheduledAt, timezone: localZone(), diffHash: change.diffHash };
+      const move = { id: change.id, move: "schedule", scheduledAt, timezone: localZone(), diffHash: shown.value.diffHash };
       const { change: moved } = await write("ChangeService/Move", move);
       toast.value = {
         text: `${moved?.status === "PENDING" ? "Proposed" : "Scheduled"} for ${formatInstant(scheduledAt)}: ${change.title}`,
@@ -100,6 +108,7 @@ function confirmSchedule(change: ChangeJson, done: () => void): void {
 }
 
 function confirmReviewers(change: ChangeJson, done: () => void): void {
+  const shown = shownChange(change);
   const names = signal((change.reviewers ?? []).join("\n"));
   openDialog({
     title: "Request a review",
@@ -117,6 +126,7 @@ function confirmReviewers(change: ChangeJson, done: () => void): void {
       />
     ),
     action: "Request review",
+    shows: [shown],
     act: async () => {
       const reviewers = names.value
         .split("\n")
@@ -137,9 +147,11 @@ function confirmObjection(
   sent: () => void,
   done: () => void,
 ): void {
+  const shown = shownChange(change);
   const author = actorName(change.author);
   openDialog({
     title: move === "reject" ? "Reject this request?" : "Request changes",
+    effect: () => <EditedEffect opened={change} current={shown.value} />,
     text:
       move === "reject"
         ? `The request is closed, and ${author} can open a new one.`
@@ -147,8 +159,9 @@ function confirmObjection(
     field: { label: `Comment for ${author}`, value: comment, required: true },
     action: move === "reject" ? "Reject" : "Request changes",
     danger: move === "reject",
+    shows: [shown],
     act: async (text) => {
-      await send(change, move, text).finally(done);
+      await send(shown.value, move, text).finally(done);
       sent();
       toast.value = { text: `${results[move]}: ${change.title}` };
     },
@@ -156,17 +169,20 @@ function confirmObjection(
 }
 
 export function confirmCancel(change: ChangeJson, done: () => void): void {
+  const shown = shownChange(change);
   const preview = () => dryRun("ChangeService/Move", { id: change.id, move: "cancel" });
   openDialog({
     title: "Cancel this request?",
-    effect: change.status === "SCHEDULED" ? () => <WriteEffect dryRun={preview} /> : undefined,
+    effect: () =>
+      shown.value.status === "SCHEDULED" ? <WriteEffect dryRun={preview} /> : <EditedEffect opened={change} current={shown.value} />,
     text: `“${change.title}” by ${actorName(change.author)} will not be applied, and cannot be reopened.`,
     field: { label: "Reason" },
     action: "Cancel request",
     danger: true,
     dismiss: "Keep it",
+    shows: [shown],
     act: async (reason) => {
-      await send(change, "cancel", reason).finally(done);
+      await send(shown.value, "cancel", reason).finally(done);
       toast.value = { text: `${results.cancel}: ${change.title}` };
     },
   });

@@ -9,6 +9,7 @@ import { openDialog, toast } from "../parts/dialog";
 import { audience, awaitsApproval, isLive, isResumable, nextStage, stageAt } from "../rollout-steps";
 import { rolloutStatus } from "../rollout-text";
 import { percent } from "../served";
+import { shownRollout } from "../shown-objects";
 import { currentEnv, flags, self } from "../store";
 import { dryRun, isProtected, launchesNeedApproval, showProposal, write } from "../write";
 import { canKeepUsers, describeKept, KeptField, keptPercent } from "./abort-to";
@@ -82,6 +83,8 @@ export function confirmMove(r: RolloutJson, name: Move, then?: Then): void {
   const mayNeedApproval = launchesNeedApproval(env) && ["resume", "promote", "retry", "skip", "promote-full"].includes(name);
   const isRetry = name === "retry";
   const proposes = signal(isRetry && (policyOf(env)?.rollouts === "approval" || (isProtected(env) && r.plan?.analysis === "none")));
+  const isStop = ["pause", "abort", "dismiss"].includes(name);
+  const shown = shownRollout(env, r);
   const kept = signal("");
   const keeps = () => kept.value.trim() !== "";
   const request = () => ({ environment: env, id: r.id, move: name, ...(keeps() && { move: "abort-to", to: keptPercent(r, kept.value) }) });
@@ -103,17 +106,18 @@ export function confirmMove(r: RolloutJson, name: Move, then?: Then): void {
         return describeKept(env);
       }
       const note = mayNeedApproval ? " If this needs approval, a change request is opened instead." : "";
-      return m.text(r) + (proposes.value ? " This opens a change request." : note);
+      return m.text(shown.value) + (proposes.value ? " This opens a change request." : note);
     },
     field: m.reason && { label: "Reason", required: m.reason === "required" },
     get action() {
       return proposes.value ? "Propose" : m.action;
     },
     danger: name === "abort",
+    shows: isStop ? "stop" : [shown],
     act: async (why) => {
       const moved = await write(
         "RolloutService/Move",
-        { ...request(), reason: why, write: { comment: why } },
+        { ...request(), reason: why, write: { comment: why, expectedRevision: isStop ? undefined : shown.revision } },
         `${m.action}: rollout of ${r.flag}`,
       );
       if (!showProposal(moved.receipt)) {

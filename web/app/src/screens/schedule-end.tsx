@@ -5,6 +5,7 @@ import type { ScheduleJson } from "../api/hoist/v1/schedule_pb";
 import { formatInstant, localZone, toLocalInput } from "../local-time";
 import { DateTimeInput } from "../parts/date-time";
 import { openDialog } from "../parts/dialog";
+import { shownSchedules } from "../shown-objects";
 import { dryRun, isProtected, reportWrite, write } from "../write";
 import { weekAfter } from "./draft-timing";
 import { WriteEffect } from "./effect";
@@ -18,9 +19,10 @@ export async function editScheduleEnd(environment: string, [first = {}]: Schedul
   const schedules = all
     .filter((s) => (group ? s.metadata?.group === group : s.id === id))
     .sort((a, b) => (a.id ?? "").localeCompare(b.id ?? "", "en", { numeric: true }));
+  const shown = shownSchedules(environment, schedules);
   const typed = signal(toLocalInput(end) || weekAfter(""));
   const request = () => ({
-    schedules: schedules.map((s) => ({ ...s, end: endOf(typed.value) })),
+    schedules: shown.value.map((s) => ({ ...s, end: endOf(typed.value) })),
     replaces: schedules.map((s) => s.id ?? ""),
   });
   openDialog({
@@ -40,6 +42,7 @@ export async function editScheduleEnd(environment: string, [first = {}]: Schedul
       </div>
     ),
     action: isProtected(environment) ? "Propose" : "Save",
+    shows: [shown],
     act: async () => {
       const time = formatInstant(endOf(typed.value) ?? "");
       const { receipt } = await write("ScheduleService/Create", request(), `End the change of ${flag} on ${time}`);

@@ -10,6 +10,7 @@ import { errorText, openDialog, toast } from "../parts/dialog";
 import { TextField } from "../parts/fields";
 import { EnvironmentChoice, type Outcomes, succeeded, summarizeOutcomes, defaultEnvironments, writeInEach } from "../parts/outcomes";
 import { whyNotAllowed } from "../permissions";
+import { Shown } from "../shown";
 import { environments } from "../store";
 import { checkKey } from "../values";
 import { dryRun, isProtected, reportWrite, write } from "../write";
@@ -117,6 +118,7 @@ export function newSegment(current: string): void {
     get action() {
       return [...outcomes.value.values()].some((o) => o.error) ? "Retry" : "Create";
     },
+    shows: [],
     act: async () => {
       const [segment, envs] = [{ ...form.edits(), key: key().trim() }, selected.value];
       checkKey(segment.key);
@@ -158,6 +160,7 @@ export function editDetails(env: string, opened: SegmentJson, reload: () => Prom
     text: `They apply to ${env} only.`,
     more: form.render,
     action: isProtected(env) ? "Propose" : "Save",
+    shows: [],
     act: async () => {
       const { segment = {}, revision } = (await api.read("SegmentService/Get", { environment: env, key: opened.key })).state ?? {};
       const edits = form.edits();
@@ -196,10 +199,20 @@ async function findCopy(env: string, key: string): Promise<{ env: string; revisi
 
 /** deleteSegment offers every environment. If some deletions fail, the dialog stays open for those. */
 export async function deleteSegment(current: string, key: string): Promise<void> {
-  const copies = await Promise.all(environments.value.map((e) => findCopy(e.key ?? "", key)));
+  const shown = (await Promise.all(environments.value.map((e) => findCopy(e.key ?? "", key)))).map(
+    (copy) =>
+      new Shown(copy, {
+        name: `segment ${key} in ${copy.env}`,
+        read: () => findCopy(copy.env, key),
+        essence: (c) => c,
+        events: () => [{ environment: copy.env, target: `segment/${key}` }],
+        revision: (c) => c.revision,
+      }),
+  );
+  const copies = () => shown.map((s) => s.value);
   const outcomes = signal<Outcomes>(new Map());
   const selected = signal([current]);
-  const deletable = () => copies.filter((c) => !c.unavailable && selected.value.includes(c.env));
+  const deletable = () => copies().filter((c) => !c.unavailable && selected.value.includes(c.env));
   openDialog({
     title: `Delete segment ${key}?`,
     effect: () => (
@@ -212,7 +225,7 @@ export async function deleteSegment(current: string, key: string): Promise<void>
     wide: true,
     more: () => (
       <EnvironmentChoice
-        options={copies}
+        options={copies()}
         selected={selected.value}
         change={(envs) => (selected.value = envs)}
         outcomes={outcomes.value}
@@ -221,6 +234,7 @@ export async function deleteSegment(current: string, key: string): Promise<void>
     ),
     action: "Delete",
     danger: true,
+    shows: () => deletable().flatMap(({ env }) => (succeeded(outcomes.value.get(env)) ? [] : shown.filter((s) => s.value.env === env))),
     act: async () => {
       const targets = deletable();
       if (targets.length === 0) {

@@ -43,6 +43,7 @@ export function editEnd(member: string, current: string | undefined, editDraft: 
     title: `End date of ${member}`,
     more: () => <EndField end={form.value.end} change={(end) => form.set({ end })} />,
     action: "Done",
+    shows: [],
     act: () =>
       Promise.resolve(form.value.end)
         .then(endOf)

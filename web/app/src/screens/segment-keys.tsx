@@ -291,6 +291,7 @@ export function editKeys(opened: SegmentJson, fromFile: boolean, editDraft: Edit
     get action() {
       return actions[action.value];
     },
+    shows: [],
     act: () => Promise.resolve().then(submit),
   });
 }

@@ -40,7 +40,7 @@ export async function createOutcomeMetrics(environment: string, form: PlanForm):
       const metric = outcomeMetricOf(m, new Set(known.map((k) => k.key ?? "")));
       const equal = known.find((k) => isSameOutcome(k, metric));
       if (!equal) {
-        await write("ExperimentService/PutMetric", { environment, metric });
+        await write("ExperimentService/PutMetric", { environment, metric, write: { expectedRevision: "0" } });
       }
       metrics.push({ ...m, outcome: (equal ?? metric).key ?? "" });
     } else {

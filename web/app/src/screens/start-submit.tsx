@@ -14,6 +14,8 @@ import { ErrorMessage, TextField } from "../parts/fields";
 import { whenError, WhenField } from "../parts/when-field";
 import { describeFailure } from "../problems";
 import type { Owned } from "../scope";
+import { actOnShown } from "../shown";
+import { shownFlags } from "../shown-objects";
 import { showProposal, write, writeAt } from "../write";
 import { EditedRequestFields } from "./edited-request";
 
@@ -95,6 +97,7 @@ export function StartPanel({
   const at = fromLocalInput(later ?? "") ?? "";
   const blocker = given || whenError(later);
   const reviewed = later !== undefined && (proposes || edited?.needsApproval);
+  const shownFlag = () => shownFlags(env, of?.key ? [of.key] : []);
   const send = async (confirmed: boolean) => {
     const start = { ...(await request()), environment: env, write: { comment: comment.trim(), confirmed } };
     if (later === undefined) {
@@ -113,11 +116,18 @@ export function StartPanel({
     setBusy(true);
     setError("");
     try {
-      await send(false);
+      await actOnShown([shownFlag()], () => send(false));
     } catch (err) {
       if (isUnconfirmed(err)) {
         const text = describeFailure(err.detail ?? {});
-        openDialog({ title: "Release an aborted candidate again?", text, action: "Release again", risky: true, act: () => send(true) });
+        openDialog({
+          title: "Release an aborted candidate again?",
+          text,
+          action: "Release again",
+          risky: true,
+          shows: [shownFlag()],
+          act: () => send(true),
+        });
       } else {
         setError(errorText(err));
       }

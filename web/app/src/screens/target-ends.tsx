@@ -36,6 +36,7 @@ export function editEnd(editor: FlagEditor, keys: string[], initial: string): vo
       </>
     ),
     action: "Set end date",
+    shows: [],
     act: () => {
       const at = futureInstant(form.value.time);
       if (!at) {

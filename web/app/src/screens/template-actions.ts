@@ -1,5 +1,5 @@
 // Writes of plan templates. Where the policy requires it, they open a change request.
-import { writeWarnings } from "../api";
+import { writeWarnings, api } from "../api";
 import type { ReceiptJson } from "../api/hoist/v1/common_pb";
 import type { PutTemplateRequestJson, TemplateJson } from "../api/hoist/v1/template_pb";
 import { navigate, screen } from "../address";
@@ -7,6 +7,8 @@ import { proposalFor } from "../change-draft";
 import type { EditedRequest } from "../draft";
 import { openDialog, toast } from "../parts/dialog";
 import type { Plan } from "../plan";
+import { Shown } from "../shown";
+import { required } from "../shown-objects";
 import { checkKey } from "../values";
 import { reportWrite, templatesNeedApproval, write } from "../write";
 
@@ -45,19 +47,35 @@ export function saveAsTemplate(env: string, error: string, plan: () => Promise<P
     text: `Any flag in ${env} can then use these steps and metrics. Queries should select the flag with {{args.flag}}.`,
     field: { label: "Key", required: true },
     action: templatesNeedApproval(env) ? "Propose" : "Save",
+    shows: [],
     act: async (key) => putTemplate(env, { key, plan: JSON.stringify(await plan()) }, "0"),
   });
 }
 
-export function deleteTemplate(env: string, { key, revision, default: isDefault }: TemplateJson): void {
+export function deleteTemplate(env: string, template: TemplateJson): void {
+  const { key } = template;
+  const shown = new Shown(template, {
+    name: `template ${key}`,
+    read: async () => required((await api.read("TemplateService/Get", { environment: env, key })).template),
+    essence: (t) => [t.revision, t.default],
+    events: () => [{ environment: env, target: `template/${key}` }],
+    revision: (t) => t.revision,
+  });
   openDialog({
     title: `Delete template ${key}?`,
-    text: `Rollouts that were started from it keep their plan.${isDefault ? ` ${env} will have no default template.` : ""}`,
+    get text() {
+      return `Rollouts that were started from it keep their plan.${shown.value.default ? ` ${env} will have no default template.` : ""}`;
+    },
     action: templatesNeedApproval(env) ? "Propose" : "Delete",
     danger: true,
+    shows: [shown],
     act: async () => {
       const review = reportTemplate(
-        await write("TemplateService/Delete", { environment: env, key, write: { expectedRevision: revision } }, `Delete template ${key}`),
+        await write(
+          "TemplateService/Delete",
+          { environment: env, key, write: { expectedRevision: shown.revision } },
+          `Delete template ${key}`,
+        ),
         `Deleted: template ${key}`,
       );
       navigate(screen(review ? { review } : { at: "templates" }));

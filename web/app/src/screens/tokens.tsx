@@ -157,6 +157,7 @@ export async function createToken(
     more: () => show(secret),
     action: "Done",
     informs: true,
+    shows: [],
     act: () => Promise.resolve(),
   });
 }
@@ -173,6 +174,7 @@ function revoke(token: TokenJson, name: string): void {
     field: { label: "Reason" },
     action: "Revoke",
     danger: true,
+    shows: [],
     act: (reason) =>
       send(reason, false).catch((e: unknown) => {
         if (!isUnconfirmed(e)) {
@@ -184,6 +186,7 @@ function revoke(token: TokenJson, name: string): void {
           confirm: tokenName(token),
           action: "Revoke",
           danger: true,
+          shows: [],
           act: () => send(reason, true),
         });
       }),

@@ -71,6 +71,7 @@ function createTrigger(env: string, flag?: string): void {
       );
     },
     action: "Create",
+    shows: [],
     act: async (name) => {
       const { environment, action, keys, days } = form.value;
       if (keys.length === 0) {

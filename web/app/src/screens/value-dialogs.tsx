@@ -165,6 +165,7 @@ export function editValue(editor: FlagEditor, variant?: VariantJson): void {
       </div>
     ),
     action: "Done",
+    shows: [],
     act: async () => {
       const key = config ? "" : await keyInput.read(parseKey);
       const next = await valueInput.read(async (text) => {
@@ -204,6 +205,7 @@ export function editSchema(editor: FlagEditor): void {
       />
     ),
     action: "Done",
+    shows: [],
     act: async () => {
       const schema = await input.read(async (text) => {
         const parsed = text.trim() ? parseValue("object", text, example) : undefined;

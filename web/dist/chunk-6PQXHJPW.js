@@ -1,1 +1,0 @@
-import{Ba as o,Ca as a}from"./chunk-4WTJ53B7.js";var e=({level:t})=>t==="ok"?"check":t==="harm"?"warn":"clock";function l({health:t}){return o("span",{class:t.level==="harm"?"verdict harm":"verdict",children:[o(a,{name:e(t)}),t.label]})}export{e as a,l as b};

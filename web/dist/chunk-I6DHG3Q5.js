@@ -1,1 +1,0 @@
-import{$c as a,Ba as t,Ca as n,Hb as r,Yc as g,tc as f}from"./chunk-4WTJ53B7.js";function u({env:o,flag:i}){let l=r.value.get(o)?.get(i);return!l||l.flag?.kind==="config"?null:l.killed?t(a,{env:o,flag:l.flag}):t(f,{verb:"flag.kill",env:o,of:l.flag,class:"btn danger",label:`Kill ${i}`,onClick:()=>g(o,[i]),children:[t(n,{name:"stop"}),"Kill"]})}export{u as a};

@@ -1,1 +1,0 @@
-import{Ba as f,Kc as o,Oc as r,Pc as n}from"./chunk-4WTJ53B7.js";function s(e){let{changed:t,effect:c,items:i}=e.receipt??{};return t&&!c&&!i&&!e.proposed?{effect:{summary:"What users get does not change now."}}:n(e)}function m({dryRun:e,inputs:t=[]}){return f(r,{of:o(async()=>s(await e()),t)})}export{s as a,m as b};

@@ -1,1 +1,0 @@
-import{Ba as n,Ja as e}from"./chunk-4WTJ53B7.js";var o=6e4,r=({at:t})=>n(e,{at:new Date(t>Date.now()+o?Math.floor(t/o)*o:t).toISOString()});export{r as a};

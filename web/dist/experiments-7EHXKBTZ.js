@@ -1,1 +1,0 @@
-import{b as o,c as r}from"./chunk-OOAGSNR3.js";import"./chunk-ZRHJEZE6.js";import"./chunk-XWUYT7NL.js";import"./chunk-I6DHG3Q5.js";import"./chunk-IVIHBEQS.js";import"./chunk-IXFMHUHO.js";import"./chunk-KFKWMO4E.js";import"./chunk-SZHXJI6I.js";import"./chunk-UQVJ3SMB.js";import"./chunk-HOJAJD77.js";import"./chunk-4WTJ53B7.js";export{r as Experiments,o as useExperiments};

@@ -1,0 +1,1 @@
+import{Eb as o}from"./chunk-NAWUPSSB.js";import"./chunk-VCKTUASZ.js";export{o as Flag};

@@ -1,0 +1,1 @@
+import{t as o}from"./chunk-NAWUPSSB.js";import"./chunk-VCKTUASZ.js";export{o as removeFlags};

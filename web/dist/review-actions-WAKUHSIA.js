@@ -1,1 +1,0 @@
-import{a as o,b as r}from"./chunk-7QCCAL5X.js";import"./chunk-5FDBYO76.js";import"./chunk-KFKWMO4E.js";import"./chunk-LL4VIEFK.js";import"./chunk-SZ7QP2Q3.js";import"./chunk-SZHXJI6I.js";import"./chunk-UQVJ3SMB.js";import"./chunk-HOJAJD77.js";import"./chunk-4WTJ53B7.js";export{r as ReviewActions,o as confirmCancel};

@@ -1,1 +1,0 @@
-import{a as o,b as r,c as m}from"./chunk-LL4VIEFK.js";import"./chunk-SZ7QP2Q3.js";import"./chunk-SZHXJI6I.js";import"./chunk-UQVJ3SMB.js";import"./chunk-HOJAJD77.js";import"./chunk-4WTJ53B7.js";export{o as editActions,r as editAlternative,m as unblockActions};

@@ -1,6 +1,6 @@
 // The dialogs that create, clone, reorder and delete environments.
 import { navigate, screen } from "../address";
-import { api } from "../api";
+import { api, isTaken } from "../api";
 import type { EnvironmentJson } from "../api/hoist/v1/environment_pb";
 import { sameValue } from "../field-save";
 import { counted } from "../format";
@@ -17,6 +17,13 @@ const NameField = ({ name, change }: { name: string; change: (name: string) => v
   <TextField id="environment-name" label="Display name (optional)" value={name} change={change} />
 );
 
+/** addEnvironment fails if the key is taken. The API alone would accept that, so that a script can be repeated. */
+async function addEnvironment(key: string, name: string): Promise<void> {
+  await write("EnvironmentService/Create", { key, name: name.trim(), write: { expectedRevision: "0" } }).catch((e: unknown) => {
+    throw isTaken(e) ? new Error(`Environment ${key} already exists. Choose another key, or copy flags into it with a promotion.`) : e;
+  });
+}
+
 export function createEnvironment(): void {
   const form = formState({ name: "" });
   openDialog({
@@ -27,7 +34,7 @@ export function createEnvironment(): void {
     action: "Create",
     shows: [],
     act: async (key) => {
-      await write("EnvironmentService/Create", { key, name: form.value.name.trim() });
+      await addEnvironment(key, form.value.name);
       await poll();
       settingsChanged(`Created: ${key}`);
     },
@@ -99,7 +106,7 @@ export function cloneEnvironment(source: string): void {
     act: async (key) => {
       const progress = done.get(key) ?? {};
       if (!done.has(key)) {
-        await write("EnvironmentService/Create", { key, name: form.value.name.trim() });
+        await addEnvironment(key, form.value.name);
         done.set(key, progress);
       }
       try {

@@ -8,7 +8,7 @@ import { openDialog, toast } from "../parts/dialog";
 import { TextField } from "../parts/fields";
 import { EnvironmentChoice, type Outcomes, succeeded, summarizeOutcomes, defaultEnvironments, writeInEach } from "../parts/outcomes";
 import { whyNotAllowed } from "../permissions";
-import { environments, flags } from "../store";
+import { environments, flags, refresh } from "../store";
 import { checkKey } from "../values";
 import { createFlag } from "./new-flag";
 
@@ -60,6 +60,14 @@ export function duplicateFlag(current: string, source: string): void {
       checkKey(key);
       if (envs.length === 0) {
         throw new Error("Select at least one environment.");
+      }
+      // Checked before anything is written, so that a taken key does not leave the copy in only some environments.
+      const remaining = envs.filter((env) => !succeeded(outcomes.value.get(env)));
+      await Promise.all(remaining.map((env) => refresh(env, key)));
+      const taken = remaining.filter((env) => flags.value.get(env)?.has(key));
+      if (taken.length > 0) {
+        const remedy = `${started() ? "Deselect" : "Choose another key, or deselect"} ${taken.length === 1 ? "that environment" : "those environments"}`;
+        throw new Error(`Flag ${key} already exists in ${taken.join(", ")}. ${remedy}.`);
       }
       await writeInEach(envs, outcomes, (env) => createFlag(env, copyOf(original(env) ?? {}, key, name)));
       const env = envs.includes(current) ? current : envs[0];

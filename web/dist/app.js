@@ -1,1 +1,1 @@
-import"./chunk-VCKTUASZ.js";
+import"./chunk-QZDF4TDV.js";

@@ -12,7 +12,7 @@ const variants = [
 const flag = (more) => ({ key: "chat", type: "boolean", enabled: true, variants, off: "off", default: { variant: "off" }, ...more });
 const released = { default: { variant: "on" } };
 const acme = { rules: [{ id: "acme", if: [{ attribute: "targetingKey", operator: "in", values: ["acme"] }], then: { variant: "on" } }] };
-const split = { default: { split: { missing: "off", weights: variants.map(({ key }) => ({ variant: key, weight: 5000 })) } } };
+const split = { default: { split: { missing: "off", weights: variants.map(({ key }) => ({ variant: key, weight: 50_000 })) } } };
 const metric = { key: "orders", name: "Orders", kind: "rate", event: "order", good: "up", window: "1h" };
 const steps = [5, 10, 50].flatMap((setWeight) => [{ setWeight }, { hold: "1h" }]);
 const template = (description) => ({ key: "slow", description, plan: JSON.stringify({ steps, analysis: "none" }) });

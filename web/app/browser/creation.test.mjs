@@ -1,10 +1,14 @@
 // Creating, cloning and duplicating never change what exists.
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { browser, startDevServer, visit } from "./harness.mjs";
+import { browser, chooseAction, startDevServer, visit } from "./harness.mjs";
 import { pasteInto, waitForPolls } from "./typing.mjs";
 
-const flag = (key) => ({ key, type: "boolean", variants: [{ key: "off", value: false }], off: "off", default: { variant: "off" } });
+const variants = [
+  { key: "on", value: true },
+  { key: "off", value: false },
+];
+const flag = (key) => ({ key, type: "boolean", variants, off: "off", default: { variant: "off" } });
 const button = (scope, name) => scope.getByRole("button", { name, exact: true });
 
 const cases = {
@@ -24,12 +28,13 @@ const cases = {
   "duplicate a flag": {
     address: "flag=chat&tab=settings",
     open: "Duplicate",
+    isInMenu: true,
     field: ["Key", "search"],
     error: "Flag search already exists in staging. Choose another key, or deselect that environment.",
   },
 };
 
-for (const [name, { address, open, field, tick, error }] of Object.entries(cases)) {
+for (const [name, { address, open, isInMenu, field, tick, error }] of Object.entries(cases)) {
   test(`creation: a taken key writes nothing: ${name}`, async (t) => {
     const hoist = await startDevServer({ flags: [flag("chat")] });
     t.after(hoist.stop);
@@ -40,7 +45,7 @@ for (const [name, { address, open, field, tick, error }] of Object.entries(cases
     await waitForPolls(page); // all environments are loaded
     const lastEvent = async () => (await hoist.call("AuditService/List", { limit: 1 })).headSeq;
     const before = await lastEvent();
-    await button(page, open).click();
+    await (isInMenu ? chooseAction(page, open) : button(page, open).click());
     const dialog = page.getByRole("dialog");
     await pasteInto(dialog.getByLabel(field[0], { exact: true }), field[1]);
     if (tick) {

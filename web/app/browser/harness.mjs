@@ -169,7 +169,7 @@ export async function startDevServer(definitions, args = []) {
     return call("ChangeService/Move", { id, move: "approve", diffHash: change.diffHash }, token);
   };
 
-  return { url, link, admin, backend, call, approve, evaluateVariant, stop: () => server.stdin.end() };
+  return { url, link, admin, backend, call, approve, evaluateVariant, signal: (name) => server.kill(name), stop: () => server.stdin.end() };
 }
 
 /**

@@ -58,7 +58,37 @@ const retryableCodes = new Set(["", "NOT_READY", "UNKNOWN_OUTCOME", "NOT_LEADER"
 /** isTransient reports whether e means that the cluster could not decide on a request, rather than that it rejected the request. */
 export const isTransient = (e: unknown): boolean => e instanceof ApiError && retryableCodes.has(e.code);
 
-async function send<Response>(procedure: string, request: object, signal?: AbortSignal, bearer = token.value): Promise<Response> {
+/** It allows for the upload and the validation of a large write. */
+const defaultDeadlineMs = 60_000;
+
+const deadlinesMs: Partial<Record<keyof Procedures, number>> = {
+  // These are repeated, and behind a load balancer the next attempt can reach another server.
+  "EnvironmentService/List": 10_000,
+  "ClusterService/Status": 10_000,
+  "TokenService/Self": 10_000,
+  "FlagService/Kill": 15_000,
+  // It reads the whole audit log.
+  "AuditService/Verify": 600_000,
+};
+
+/** fetchJson throws an ApiError without a code unless a complete response arrives in time. The body of an error page is {}. */
+export async function fetchJson(url: string, init: RequestInit, deadlineMs: number): Promise<{ answer: Response; body: unknown }> {
+  const request = new AbortController();
+  const deadline = new ApiError(`The server has not responded within ${deadlineMs / 1000}\u00a0s.`);
+  const timer = setTimeout(() => request.abort(deadline), deadlineMs);
+  init.signal?.addEventListener("abort", () => request.abort());
+  try {
+    init.signal?.throwIfAborted();
+    const answer = await fetch(url, { ...init, signal: request.signal });
+    return { answer, body: await (answer.ok ? answer.json() : answer.json().catch(() => ({}))) };
+  } catch {
+    throw request.signal.reason === deadline ? deadline : new ApiError("The server is unreachable.");
+  } finally {
+    clearTimeout(timer);
+  }
+}
+
+async function send<Response>(procedure: keyof Procedures, request: object, signal?: AbortSignal, bearer = token.value): Promise<Response> {
   const headers: Record<string, string> = { "Content-Type": "application/json", "Connect-Protocol-Version": "1" };
   headers["Hoist-Known-Fields"] = "rules.disabled, until"; // without it, the server rejects a write that enables a rule
   if (bearer) {
@@ -68,13 +98,8 @@ async function send<Response>(procedure: string, request: object, signal?: Abort
   if (tenant) {
     headers["X-Tenant-ID"] = tenant;
   }
-  let answer: globalThis.Response;
-  try {
-    answer = await fetch(`../hoist.v1.${procedure}`, { method: "POST", headers, body: JSON.stringify(request), signal });
-  } catch {
-    throw new ApiError("The server is unreachable.");
-  }
-  const body: unknown = await answer.json().catch(() => ({}));
+  const init = { method: "POST", headers, body: JSON.stringify(request), signal };
+  const { answer, body } = await fetchJson(`../hoist.v1.${procedure}`, init, deadlinesMs[procedure] ?? defaultDeadlineMs);
   if (answer.ok) {
     return body as Response;
   }
@@ -130,6 +155,7 @@ export async function sendWrite<P extends WriteProcedure>(
 ): Promise<Procedures[P]["response"]> {
   const once = { ...request, write: { ...request.write, requestId: requestId() } };
   let isUncertain = false;
+  const began = performance.now();
   for (let pause = 250; ; pause *= 2) {
     try {
       const response = await send<Procedures[P]["response"] & { receipt?: ReceiptJson }>(procedure, once);
@@ -145,7 +171,7 @@ export async function sendWrite<P extends WriteProcedure>(
         isUncertain ||= !/^[A-Z]/.test(e.code) || /UNKNOWN_OUTCOME|TIMEOUT|INTERNAL/.test(e.code);
         e.mayHaveApplied = isUncertain;
       }
-      if (pause > 4000 || !isTransient(e)) {
+      if (pause > 4000 || performance.now() - began >= defaultDeadlineMs || !isTransient(e)) {
         throw e;
       }
       await new Promise((resolve) => setTimeout(resolve, pause));

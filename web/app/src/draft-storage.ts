@@ -46,6 +46,9 @@ function mirrorDrafts<T>(kind: string, all: Signal<ReadonlyMap<string, T>>, comp
   effect(() => {
     const wanted = userPrefix.value && `${userPrefix.value}${kind}/`;
     if (wanted && wanted !== prefix) {
+      if (prefix) {
+        all.value = new Map(); // they belong to the previous user, and stay in the storage under that prefix
+      }
       prefix = wanted;
       stored.clear();
       const keys = withStorage((s) => Object.keys(s))?.flatMap((name) => (name.startsWith(prefix) ? name.slice(prefix.length) : []));

@@ -1,5 +1,5 @@
 // Sign-in and sign-out. The session is an HttpOnly cookie, so it survives a reload and scripts cannot read it.
-import { ApiError, maxServerAttempts, token } from "./api";
+import { ApiError, maxServerAttempts, token, fetchJson } from "./api";
 
 /**
  * keepsCookies reports whether the browser accepts a cookie like the session cookie. Browsers reject it on plain HTTP, some even on
@@ -20,6 +20,9 @@ interface SessionResponse extends SignInOptions {
   detail?: string;
 }
 
+const deadlineMs = 15_000;
+
+/** sendRequest returns the status 0 if there is no response. */
 async function sendRequest(
   path: string,
   method: string,
@@ -27,8 +30,8 @@ async function sendRequest(
   body?: object,
 ): Promise<{ status: number; body: SessionResponse }> {
   const headers: Record<string, string> = credential ? { Authorization: `Bearer ${credential}` } : {};
-  const answer = await fetch(path, { method, headers, body: body && JSON.stringify(body) }).catch(() => undefined);
-  return { status: answer?.status ?? 0, body: ((await answer?.json().catch(() => ({}))) ?? {}) as SessionResponse };
+  const response = await fetchJson(path, { method, headers, body: body && JSON.stringify(body) }, deadlineMs).catch(() => undefined);
+  return { status: response?.answer.status ?? 0, body: response?.body ?? {} };
 }
 
 /** signIn exchanges a token or a sign-in code for a session. If no session can be created, it keeps the token in memory. */
@@ -44,9 +47,19 @@ export async function signIn(credential: string, attempt = 1): Promise<void> {
   token.value = status === 200 ? (body.token ?? "") : credential;
 }
 
-export async function signOut(): Promise<void> {
-  await sendRequest("session", "DELETE", token.value);
+/**
+ * signOut reports whether the server has ended the session. If not, the browser has still forgotten its credential. It throws if the
+ * browser keeps the cookie, which only a response of the server can delete.
+ */
+export async function signOut(): Promise<boolean> {
+  const usesCookie = !token.value;
+  const { status, body } = await sendRequest("session", "DELETE", token.value);
   token.value = "";
+  const hasEnded = status === 200 || status === 401;
+  if (!hasEnded && usesCookie && !body.code) {
+    throw new Error("You are still signed in, because the server has not responded. Sign out again when it is reachable.");
+  }
+  return hasEnded;
 }
 
 /**

@@ -35,7 +35,7 @@ export const latestRevision = signal("");
 export const self = signal<SelfResponseJson | undefined>(undefined);
 /** The session has ended while the UI was open, and not because the user signed out. */
 export const sessionEnded = signal(false);
-/** The error of the last poll, or "" if it succeeded. */
+/** Why the cache is not up to date: the last poll has failed, or the current one is overdue. Otherwise it is "". */
 export const pollError = signal("");
 
 /** The age of the server's data in seconds, or 0 while it is below staleAfter. Unlike the cluster status, every token can read it. */
@@ -202,6 +202,13 @@ async function loadChanges(before: EnvironmentJson[], now: EnvironmentJson[]): P
   );
 }
 
+function showSignIn(): void {
+  epoch = "";
+  cluster.value = undefined;
+  self.value = undefined;
+  state.value = "sign-in";
+}
+
 /** poll fetches the environments once and updates the cache with what has changed. */
 export async function poll(): Promise<void> {
   try {
@@ -236,11 +243,8 @@ export async function poll(): Promise<void> {
     state.value = "ready";
   } catch (e) {
     if (isUnauthenticated(e) || (e instanceof ApiError && state.value === "sign-in")) {
-      epoch = "";
-      cluster.value = undefined;
-      self.value = undefined;
       sessionEnded.value ||= state.value === "ready";
-      state.value = "sign-in";
+      showSignIn();
       if (token.value) {
         token.value = "";
         throw e;
@@ -251,10 +255,15 @@ export async function poll(): Promise<void> {
   }
 }
 
-/** leave signs out and shows the sign-in screen. */
+/** leave signs out and shows the sign-in screen. It throws if the user stays signed in. */
 export async function leave(): Promise<void> {
-  await signOut();
-  await poll();
+  if (await signOut()) {
+    signInError.value = "";
+    await poll();
+  } else {
+    signInError.value = "This browser is signed out, but the server could not end the session. It stays valid until it expires.";
+    showSignIn();
+  }
   sessionEnded.value = false;
 }
 
@@ -271,18 +280,24 @@ async function pollCluster(): Promise<void> {
   }
 }
 
-/** The error of a sign-in by link or SSO, or "" if there was none. */
+/** The error of a sign-out, or of a sign-in by link or SSO, or "" if there was none. */
 export const signInError = signal("");
+
+/** With the second between two polls, a tab reports within 10 s that it is not up to date. */
+const overdueAfterMs = 7000;
 
 /** start signs in from a link, if there is one, and then polls while the tab is visible. */
 export function start(): void {
   let ticks = 0; // the cluster status changes rarely, so it is polled on every fifth tick
   const tick = async () => {
     if (!document.hidden && state.value !== "sign-in") {
+      // A request can hang until its deadline, so the screen does not wait for an error.
+      const overdue = setTimeout(() => state.value === "ready" && (pollError.value ||= "The server is not responding."), overdueAfterMs);
       await poll().catch(() => undefined); // the sign-in screen reports authentication errors
       if (state.value === "ready" && ticks++ % 5 === 0) {
         await pollCluster();
       }
+      clearTimeout(overdue);
     }
     setTimeout(tick, 1000);
   };

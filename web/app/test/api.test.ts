@@ -33,6 +33,25 @@ test("sendWrite: adds a request ID to the write options", async (t) => {
   assert.match(sent[0].body.write.requestId ?? "", /^[0-9a-f]{32}$/);
 });
 
+test("api.read: fails at its deadline", async (t) => {
+  recordRequests(t, {});
+  t.mock.timers.enable({ apis: ["setTimeout"] });
+  t.mock.method(
+    globalThis,
+    "fetch",
+    (_: string, { signal }: RequestInit) => new Promise((_, reject) => signal?.addEventListener("abort", reject)),
+  );
+  const read = api.read("EnvironmentService/List", {});
+  t.mock.timers.tick(10_000);
+  await assert.rejects(read, /has not responded within 10/);
+});
+
+test("api.read: does not take a truncated response for an empty one", async (t) => {
+  recordRequests(t, {});
+  t.mock.method(globalThis, "fetch", () => Promise.resolve(new Response('{"flags":[')));
+  await assert.rejects(api.read("FlagService/List", {}), /unreachable/);
+});
+
 /** invalidCalls is never run: `tsc` fails if one of its calls compiles. */
 export async function invalidCalls(): Promise<void> {
   // @ts-expect-error unknown procedure

@@ -1,10 +1,12 @@
 // The dialog that archives, unarchives or deletes flags in one or several environments.
 import { type Signal, signal } from "@preact/signals";
-import { isUnconfirmed } from "../api";
+import { isUnconfirmed, api } from "../api";
 import type { ReceiptJson, WriteOptionsJson } from "../api/hoist/v1/common_pb";
 import { keepDraft } from "../draft";
 import { combineEffects } from "../effect-text";
 import { dependentsOf } from "../flag-edits";
+import { counted, listNames } from "../format";
+import { formatInstant } from "../local-time";
 import { Fact } from "../parts/basics";
 import { errorText, openDialog, toast } from "../parts/dialog";
 import { TextField } from "../parts/fields";
@@ -63,6 +65,22 @@ interface Check {
   unexamined: number;
 }
 
+/** describeUse returns what the usage counts report about archived flags. Removing those changes no result, so a dry run does not warn. */
+async function describeUse(environment: string, keys: string[]): Promise<string[]> {
+  const { flags: counts = [], bulkReaders = [], coverage } = await api.read("UsageService/List", { environment, keys, include: ["flags"] });
+  const uses = counts.flatMap(({ key, lastUsed, evaluations, applications = [] }) => {
+    const names = listNames([...new Set(applications.map((a) => a.application ?? ""))]) || "applications";
+    const amount = evaluations ? `${counted(Number(evaluations), "evaluation")} in 24 hours, ` : "";
+    return lastUsed ? [`${key} is archived, but is still evaluated by ${names} (${amount}last on ${formatInstant(lastUsed)}).`] : [];
+  });
+  const silent = listNames([...new Set(bulkReaders.flatMap((r) => (r.reportsUsage ? [] : (r.application ?? []))))]);
+  const caveats = [
+    ...(silent ? [`No evaluation was reported, but ${silent} read all flags at once and may not report which they use.`] : []),
+    ...(coverage?.gaps ?? []).map((gap) => `Usage is partial: ${gap.message}`),
+  ];
+  return uses.length > 0 ? uses : caveats;
+}
+
 async function checkRemoval(removal: Removal, env: string, keys: string[]): Promise<Check> {
   const all = [...(flags.value.get(env)?.values() ?? [])].flatMap((f) => f.flag ?? []);
   const check = async (key: string): Promise<{ result?: Written; warnings: string[] }> => {
@@ -81,9 +99,18 @@ async function checkRemoval(removal: Removal, env: string, keys: string[]): Prom
     );
   };
   const checked = await Promise.all(keys.slice(0, maxChecked).map(check));
+  const archived = removal === "delete" ? all.flatMap((f) => (f.archived && keys.includes(f.key ?? "") ? (f.key ?? []) : [])) : [];
+  const uses =
+    archived.length > 0
+      ? await describeUse(env, archived.slice(0, maxChecked)).catch((e: unknown) => [`Usage is unknown: ${errorText(e)}`])
+      : [];
   const results = checked.flatMap((c) => c.result ?? []);
   const unchecked = keys.length > maxChecked ? [`Only the first ${maxChecked} of ${keys.length} flags were checked for use.`] : [];
-  return { results, warnings: [...new Set(checked.flatMap((c) => c.warnings)), ...unchecked], unexamined: keys.length - results.length };
+  return {
+    results,
+    warnings: [...new Set(checked.flatMap((c) => c.warnings)), ...uses, ...unchecked],
+    unexamined: keys.length - results.length,
+  };
 }
 
 /** asDryRun returns the result that one dry run for all flags would have. It fails if no flag could be examined. */

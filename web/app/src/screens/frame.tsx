@@ -5,6 +5,7 @@ import { navigate, href, query, screen } from "../address";
 import { token } from "../api";
 import { inboxCount, openRollbacks } from "../inbox";
 import { actorName, Avatar, formatSpan, Icon, IconButton, type IconName } from "../parts/basics";
+import { errorText, toast } from "../parts/dialog";
 import { reportPendingWrite } from "../parts/discard";
 import { TabsOfEntry } from "../parts/screen-tabs";
 import { isWritePending } from "../pending-writes";
@@ -105,7 +106,7 @@ function Health() {
     return <HealthLink fine={false} text={`${counted(unreachableServers.value, "server")} down`} />;
   }
   // Not every token can read the cluster status, and that of a stale server is stale too.
-  if (!status || (status.leader && !isCurrent)) {
+  if (!status || pollError.value || (status.leader && !isCurrent)) {
     return <HealthLink fine={isCurrent} text={isCurrent ? "Up to date" : "Not up to date"} />;
   }
   const servers = (status.members ?? []).filter((m) => m.role !== "gossip-only");
@@ -156,7 +157,13 @@ function NavigationLink({ name, icon, label, kind }: { name: string; icon: IconN
 }
 
 /** signOut waits for pending writes, because their retries would continue, possibly in the next user's session. */
-const signOut = () => (isWritePending() ? reportPendingWrite() : void leave().then(discardDrafts));
+function signOut(): void {
+  if (isWritePending()) {
+    reportPendingWrite();
+  } else {
+    leave().then(discardDrafts, (e: unknown) => (toast.value = { harm: true, text: errorText(e) }));
+  }
+}
 
 /** CurrentUser shows the signed-in actor with its role and scope, which explains disabled buttons. */
 function CurrentUser() {
@@ -194,8 +201,8 @@ function Banner() {
     <div class="note loud" role="status">
       <Icon name="warn" />
       <div>
-        <b>This server cannot store changes right now.</b> {text} Behind a load balancer, a kill is retried on the other servers. SDKs and
-        edges keep serving the flags that they already have.
+        <b>{pollError.value ? "This screen is not up to date." : "This server cannot store changes right now."}</b> {text} Behind a load
+        balancer, a kill is retried on the other servers. SDKs and edges keep serving the flags that they already have.
       </div>
     </div>
   ) : null;

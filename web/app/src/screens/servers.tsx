@@ -49,16 +49,23 @@ function StateSize({ bytes = "0", quota = "0", quotaServer, remedy }: StateSizeJ
 }
 
 export function Servers() {
+  if (pollError.value) {
+    return (
+      <div class="empty">
+        <h2>Servers</h2>
+        <p>The health of the servers is unknown. {pollError.value}</p>
+      </div>
+    );
+  }
   const status = cluster.value;
   if (!status) {
     return (
       <div class="empty">
         <h2>Servers</h2>
         <p>
-          {pollError.value ||
-            (staleSeconds.value
-              ? `This server has had no contact with a quorum for ${formatSpan(staleSeconds.value)}.`
-              : "This server is up to date.")}
+          {staleSeconds.value
+            ? `This server has had no contact with a quorum for ${formatSpan(staleSeconds.value)}.`
+            : "This server is up to date."}
         </p>
         {unreachableServers.value > 0 && (
           <p class="killed">

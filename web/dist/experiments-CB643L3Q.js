@@ -1,1 +1,0 @@
-import{b as o,c as r}from"./chunk-SKX3WEVV.js";import"./chunk-SGYF6DJP.js";import"./chunk-DFDNRAUJ.js";import"./chunk-4JHK6NHE.js";import"./chunk-4QABC5AS.js";import"./chunk-6HD2DNZB.js";import"./chunk-QNYTBIZU.js";import"./chunk-5OTTGCA7.js";import"./chunk-UQVJ3SMB.js";import"./chunk-NAWUPSSB.js";import"./chunk-VCKTUASZ.js";export{r as Experiments,o as useExperiments};

@@ -1,1 +1,0 @@
-import{t as o}from"./chunk-NAWUPSSB.js";import"./chunk-VCKTUASZ.js";export{o as removeFlags};

@@ -1,0 +1,1 @@
+import{t as o}from"./chunk-CHIJHSOZ.js";import"./chunk-QZDF4TDV.js";export{o as removeFlags};

@@ -1,1 +1,0 @@
-import{a as o,b as r}from"./chunk-YZFWGCIE.js";import"./chunk-WE36CDBB.js";import"./chunk-QNYTBIZU.js";import"./chunk-FDPQIWZU.js";import"./chunk-Z7K724MX.js";import"./chunk-5OTTGCA7.js";import"./chunk-UQVJ3SMB.js";import"./chunk-NAWUPSSB.js";import"./chunk-VCKTUASZ.js";export{r as ReviewActions,o as confirmCancel};

@@ -1,1 +1,0 @@
-import{a as o,b as r,c as m}from"./chunk-FDPQIWZU.js";import"./chunk-Z7K724MX.js";import"./chunk-5OTTGCA7.js";import"./chunk-UQVJ3SMB.js";import"./chunk-NAWUPSSB.js";import"./chunk-VCKTUASZ.js";export{o as editActions,r as editAlternative,m as unblockActions};

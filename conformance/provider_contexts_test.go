@@ -20,7 +20,7 @@ type contextTable struct {
 		evaluation
 		Name string
 		Want any
-		// Limits holds the results that differ from Want, by provider. docs/reference/client-protocols.md lists them.
+		// Limits holds the results that differ from Want, by provider. docs/guides/other-languages.md lists them.
 		Limits object
 	}
 }

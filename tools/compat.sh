@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # Checks that the programs of the previous release, and the data of every release, work with this checkout: make compat.
-# docs/reference/compatibility.md defines what is stable.
+# docs/operations/upgrade.md defines what is stable.
 set -eu
 cd "$(dirname "$0")/.."
 failed=0 commit=$(tools/previous-release.sh)

@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# Records a release for the compatibility checks (docs/reference/compatibility.md): make release COMMIT=abc1234. Commit what it writes.
+# Records a release for the compatibility checks (docs/operations/upgrade.md): make release COMMIT=abc1234. Commit what it writes.
 set -eu
 cd "$(dirname "$0")/.."
 [ $# = 1 ] || { echo "usage: tools/release.sh COMMIT"; exit 2; }

@@ -1,5 +1,5 @@
 // Package released checks backward compatibility with the previous release: Go APIs, commands, options, settings, routes, JSON fields and
-// metrics. docs/reference/compatibility.md defines what is stable.
+// metrics. docs/operations/upgrade.md defines what is stable.
 package released
 
 import (

@@ -130,7 +130,7 @@ func rejectionError(response *http.Response, body []byte) error {
 // signInError returns an error like those of a server, with one of hoist's error codes.
 func signInError(status connect.Code, code, detail string) error {
 	failed := connect.NewError(status, fmt.Errorf("%w: %s", ErrSignIn, detail))
-	info, err := connect.NewErrorDetail(&hoistv1.ErrorInfo{Code: code, Hint: "docs/reference/workload-identity.md explains each error"})
+	info, err := connect.NewErrorDetail(&hoistv1.ErrorInfo{Code: code, Hint: "docs/guides/workload-identity.md explains each error"})
 	if err != nil {
 		return errors.Join(failed, err)
 	}

@@ -18,7 +18,7 @@ import (
 	"github.com/hoistflags/hoist/cmd/hoist/internal/hoisttest"
 )
 
-// This file runs the table "What one user can do alone" of docs/reference/change-control.md.
+// This file runs the table "What one user can do alone" of docs/guides/approvals.md.
 
 // soloCase is one way to perform the action of a row. Its fields hold commands, separated by semicolons, in which singleUser.expand
 // replaces the words in capitals. The flag beta is enabled and serves off, live serves on, and dark is disabled.
@@ -164,7 +164,7 @@ type soloRow struct{ action, user, byDefault, direct string }
 
 // readSoloTable returns the rows of the table.
 func readSoloTable(t *testing.T) (rows []soloRow) {
-	page, err := os.ReadFile("../../../../docs/reference/change-control.md")
+	page, err := os.ReadFile("../../../../docs/guides/approvals.md")
 	require.NoError(t, err)
 	_, section, _ := strings.Cut(string(page), "\n## What one user can do alone\n")
 	section, _, _ = strings.Cut(section, "\n## ")

@@ -171,7 +171,7 @@ func (i *integrations) RoundTrip(r *http.Request) (*http.Response, error) {
 var manualPages = map[string]string{
 	"webhooks_file": "docs/guides/webhooks.md",
 	"metrics_file":  "docs/guides/metric-sources.md",
-	"proxies_file":  "docs/reference/proxy-kinds.md",
+	"proxies_file":  "docs/guides/proxies.md",
 	"sources_file":  "docs/operations/edge.md",
 }
 

@@ -36,7 +36,7 @@ func openProxies(path string, environments []string, logger *slog.Logger) (proxi
 		return nil, nil, failure.New("fix the file, or add the environment with --env", "proxies_file: %v", err)
 	}
 	if err := proxies.Open(); err != nil {
-		return nil, nil, failure.New("fix the file; docs/reference/proxy-kinds.md lists the settings of each kind", "proxies_file: %v", err)
+		return nil, nil, failure.New("fix the file; docs/guides/proxies.md lists the settings of each kind", "proxies_file: %v", err)
 	}
 	return proxies, func() {
 		if err := proxies.Close(); err != nil {

@@ -12,7 +12,7 @@ import (
 	hoistv1 "github.com/hoistflags/hoist/transport/api/hoist/v1"
 )
 
-// This file checks docs/operations/checklist.md, as far as the servers can know it. No finding is a problem, because the cluster works
+// This file checks docs/operations/install.md, as far as the servers can know it. No finding is a problem, because the cluster works
 // without any of it.
 
 // serverStatuses are the statuses of the servers that responded.

@@ -39,7 +39,7 @@ through change requests and promotions.
 In a protected environment, starting a rollout or an experiment also requires a change request, unless you choose --rollouts direct.
 With --rollouts templates, a rollout from an unchanged template requires none, but every other start and every edit of a template does.
 Pause, abort and kill never require approval. A kill requires the operator role, or the editor role with --editors-may-kill.
-docs/reference/change-control.md lists everything that one user can do alone.
+docs/guides/approvals.md lists everything that one user can do alone.
 
 A list such as --approvers replaces the stored list. To detect a concurrent save, store the policy with -o json and pass that file to
 --if-policy. --if-revision cannot detect it, because a policy has no revision.`,

@@ -14,7 +14,7 @@ const REMEDIES: Record<string, string> = {
   no_unit: "an experiment splits by an attribute that is missing from the context or the option units",
   wrong_variant: "evaluate the bootstrap flags for the page's context",
   bad_value: "the value is too large, or negative",
-  bad_attribute: "check the values of exposureAttributes",
+  bad_attribute: "check exposureAttributes",
 };
 
 interface EventsResponse {

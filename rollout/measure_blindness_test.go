@@ -97,7 +97,14 @@ func TestPageErrors_WaitsIfABrokenCandidateCouldNotShow(t *testing.T) {
 					var id string
 					if metric == "own" {
 						id = s.startRolloutWithMetric(
-							model.OutcomeMetric{Event: "hoist.error", Good: model.GoodDown, Margin: model.All / 10}, ", noData: pass")
+							model.OutcomeMetric{
+								Event:  "hoist.error",
+								From:   "any",
+								Good:   model.GoodDown,
+								Margin: model.All / 10,
+							},
+							", noData: pass",
+						)
 					} else {
 						id = s.startPageRollout(model.All/2, model.All)
 					}

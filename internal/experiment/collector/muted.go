@@ -12,7 +12,7 @@ import (
 func (in *ingestion) countMuted(s *subject, e *Exposure, arm int) {
 	kind := pageerrors.Muted(e.Attributes[pageerrors.MutedAttribute])
 	isOfPages := func(m model.MetricOutcomes) bool {
-		return m.Metric.Event == rolloutrule.PageErrorsEvent && in.trusts(&m)
+		return m.Metric.Event == rolloutrule.PageErrorsEvent && m.Metric.From != rolloutrule.FromServers
 	}
 	if kind.IsKnown() && s.rollout != nil && slices.ContainsFunc(s.metrics, isOfPages) {
 		in.reject(s, Result(kind.IntakeReason(arm)))

@@ -141,7 +141,7 @@ class TransportTest {
   @Test
   void addr_acceptsAHostNameWithAnUnderscore() throws InterruptedException {
     assertError("http://shop_hoist_1:" + port, REACHED);
-    assertError("shop_absent_1:" + port, "unknown host");
+    assertError("http://shop_absent_1:" + port, "unknown host");
   }
 
   @Test

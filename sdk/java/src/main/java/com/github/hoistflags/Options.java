@@ -341,7 +341,11 @@ public final class Options {
         check(
             address.contains("://") || checked.getHost().matches(LOOPBACK),
             what,
-            "a scheme: write https://" + address + ", or " + url + " to send the token unencrypted");
+            "a scheme: write https://"
+                + address
+                + ", or "
+                + url
+                + " to send the token unencrypted");
         return url.getScheme().toLowerCase(Locale.ROOT)
             + "://"
             + url.getRawAuthority()

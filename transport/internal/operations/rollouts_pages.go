@@ -90,7 +90,7 @@ func (t pageTraffic) addToOverview(r *model.Rollout, out *hoistv1.StartRolloutRe
 		}
 		return
 	}
-	out.Overview.Metrics += "; the page check sees uncaught errors within 2 min after a page reads the flag"
+	out.Overview.Metrics += "; the page check sees errors within 2 min after a page reads the flag"
 	if isBuiltIn && requestCheckOf(r.Plan()) != nil {
 		out.Overview.Metrics += ", and --allow page-errors omits it"
 	}

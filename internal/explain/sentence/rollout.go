@@ -69,6 +69,8 @@ func Outcome(r *model.Rollout, remaining string) string {
 	text := "It stopped at " + at.audience()
 	switch {
 	case r.Phase == model.PhaseSuperseded:
+	case r.InitialWeight() > 0 && r.Kept != nil:
+		text += ", and was lowered to " + Percent(PercentOfWeight(int(*r.Kept)))
 	case r.InitialWeight() > 0:
 		text += ", and returned to the earlier split"
 	case remaining == "":

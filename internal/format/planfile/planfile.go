@@ -184,7 +184,10 @@ func invalidValueText(t reflect.Type, value any) string {
 	text, isString := value.(string)
 	_, syntaxErr := duration.Parse(text)
 	_, numberErr := strconv.ParseFloat(text, 64)
+	fraction, isPercentage := parsePercentage(text)
 	switch {
+	case t.Kind() == reflect.Float64 && isPercentage:
+		return fmt.Sprintf("invalid number %s: write it as the fraction %v", quoted, fraction)
 	case t == reflect.TypeFor[model.Percent]() && numberErr == nil:
 		return fmt.Sprintf("invalid weight %s: expected a percentage from 0 to 100 as a number, without quotes", quoted)
 	case t == reflect.TypeFor[model.Percent]():

@@ -42,9 +42,8 @@ func convertRates(requests any, at string) (problems evaluator.Problems) {
 		if !isString {
 			continue
 		}
-		number, isPercentage := strings.CutSuffix(text, "%")
-		fraction, err := strconv.ParseFloat(strings.TrimSpace(number)+"e-2", 64) // a division would give 0.7% as 0.006999999999999999
-		if !isPercentage || err != nil || fraction <= 0 || fraction > 1 {
+		fraction, isPercentage := parsePercentage(text)
+		if !isPercentage || fraction <= 0 || fraction > 1 {
 			problems = append(problems, evaluator.Problem{Field: at + "/" + name, Code: "decode.plan", Message: fmt.Sprintf(
 				"invalid rate %.32q: expected a percentage above 0 and up to 100, such as 2%%, or a fraction without quotes, such as 0.02",
 				text,
@@ -53,4 +52,11 @@ func convertRates(requests any, at string) (problems evaluator.Problems) {
 		settings[name] = fraction
 	}
 	return problems
+}
+
+// parsePercentage returns the fraction that a string such as 2% stands for.
+func parsePercentage(text string) (fraction float64, ok bool) {
+	number, hasSign := strings.CutSuffix(text, "%")
+	fraction, err := strconv.ParseFloat(strings.TrimSpace(number)+"e-2", 64) // a division would give 0.7% as 0.006999999999999999
+	return fraction, hasSign && err == nil
 }

@@ -49,3 +49,20 @@ func TestRolloutAbort_KeepsAPercentageAcrossAnApply(t *testing.T) {
 	outputOf(t, regexp.MustCompile(`rollout retry \S+`).FindString(aborted))
 	require.Contains(t, outputOf(t, "rollout start search --supersede --steps 10,50,100"), "--to PERCENT")
 }
+
+func TestRolloutAbort_StatesWhatAPercentageKeeps(t *testing.T) {
+	t.Parallel()
+	startDevServer(t)
+	outputOfLines(t, "flag create search --split on=20%,off=80% --enabled", "rollout start search --no-analysis --steps 50,100",
+		"rollout abort search --to 5%", "flag create cart --default off --enabled", "rollout start cart --no-analysis --steps 50,100")
+	require.Contains(t, outputOf(t, "rollout status search"), "was lowered to 5")
+	again := mustFail(t, failure.ExitConflict, "has ended", "rollout", "abort", "search", "--to", "2%")
+	require.Contains(t, outputOf(t, regexp.MustCompile(`flag set .*`).FindString(again.Stderr)), "2 % of all users get on")
+	require.NotContains(t, outputOf(t, "rollout abort cart --to 0"), "keep")
+}
+
+func TestEnvBudget_SuggestsTheFractionForAPercentage(t *testing.T) {
+	t.Parallel()
+	startDevServer(t)
+	mustFail(t, failure.ExitFailed, "the fraction 0.999", "env", "budget", "-f", writeTempFile(t, "budget.yaml", "objective: 99.9%\n"))
+}

@@ -132,6 +132,13 @@ func withRolloutAction(
 					return f
 				}
 			}
+			if f := failure.From(err); action() == partialAbort && f.Code == failure.ExitConflict {
+				if r, err := getRollout(ctx, n, args[0]); err == nil && !model.Phase(r.GetPhase()).Live() && r.GetSeat() == "default" {
+					f.Try = fmt.Sprintf("hoist flag set %s --split %s=%v%%,%s=%v%%%s",
+						r.GetFlag(), r.GetCandidate(), options.GetTo(), r.GetStable(), 100-options.GetTo(), a.ScopedOptions())
+					return f
+				}
+			}
 			return err
 		}
 		if noData := string(model.ReasonNoData); before.GetReason() == noData && response.GetRollout().GetReason() == noData {
@@ -156,7 +163,7 @@ func withRolloutAction(
 			a.Notef("note: the rollout continues and can still fail; --wait has only waited for the servers to apply this write")
 			a.Notef("to wait for its result: hoist rollout status %s --wait -e %s%s", r.GetId(), n.Environment, a.Target.Options)
 		}
-		if r := response.GetRollout(); isApplied && action() == partialAbort {
+		if r := response.GetRollout(); isApplied && action() == partialAbort && options.GetTo() > 0 {
 			a.Notef("note: %v %% keep %q, and no metric watches flag %s any more", options.GetTo(), r.GetCandidate(), r.GetFlag())
 			a.Notef("to continue with those users: hoist rollout retry %s%s", r.GetId(), a.ScopedOptions())
 		} else if isApplied && command.RemovalCommand(r) != "" {

@@ -279,8 +279,7 @@ func (g *gossip) NotifyConflict(existing, other *memberlist.Node) {
 }
 
 // mayBeListedElsewhere reports whether the other servers may still have this server's previous address. They accept a new address only
-// after
-// they have declared the old one dead.
+// after they have declared the old one dead.
 func (g *gossip) mayBeListedElsewhere() bool {
 	g.mu.Lock()
 	defer g.mu.Unlock()

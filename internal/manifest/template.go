@@ -7,6 +7,7 @@ import (
 	"github.com/hoistflags/hoist/evaluator"
 	"github.com/hoistflags/hoist/fsm/model"
 	"github.com/hoistflags/hoist/internal/format/planfile"
+	"github.com/hoistflags/hoist/internal/leader/builtinplan"
 )
 
 // parseTemplate decodes and adds a plan template. At most one may be the default.
@@ -26,6 +27,9 @@ func (p *parser) parseTemplate(o parsedObject, record []byte) {
 		p.addError(fieldPosition(o.node, "/default"), o.name(), "/default", "manifest.default",
 			"template %s is the default already; keep one", p.content.Templates[at].Key)
 		return
+	}
+	if warning := builtinplan.DescribeLostCheck(t); warning != "" {
+		p.addProblems(o, SeverityWarning, evaluator.Problems{{Field: "/default", Code: "lint.request-health", Message: warning}})
 	}
 	if !p.rejectDuplicate(o) {
 		p.objects, p.content.Templates = append(p.objects, o), append(p.content.Templates, t)

@@ -10,8 +10,7 @@ import (
 )
 
 // checkQuery rejects a Prometheus query that could not see a broken candidate. f is the query as Argo has it, and hashes holds the
-// arguments
-// that were pod template hashes.
+// arguments that were pod template hashes.
 func (c *converter) checkQuery(f field, m *model.Metric, hashes map[string]string) {
 	const remedy = `select the label that holds the flag's variant, as in variant="{{args.cohort}}"`
 	for _, service := range c.candidateServices() {

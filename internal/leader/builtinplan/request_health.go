@@ -31,3 +31,12 @@ func AddRequestHealth(p *model.Plan) bool {
 	}
 	return true
 }
+
+// DescribeLostCheck returns a warning for a default template that replaces the built-in plan without its check, and otherwise "".
+func DescribeLostCheck(t *model.PlanTemplate) string {
+	if !t.Default || !LacksRequestHealth(t.Plan) {
+		return ""
+	}
+	return "rollouts with this default template do not check request health, as the built-in plan does; " +
+		"to keep that, add the metric {name: requests, requests: {}}"
+}

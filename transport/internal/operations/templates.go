@@ -26,9 +26,8 @@ func (templates Templates) Put(
 	if err != nil {
 		return nil, err
 	}
-	if t.Default && builtinplan.LacksRequestHealth(t.Plan) {
-		warnings = append(warnings, "rollouts with this default template do not check request health, as the built-in plan does; "+
-			"to keep that, add the metric {name: requests, requests: {}}")
+	if warning := builtinplan.DescribeLostCheck(t); warning != "" {
+		warnings = append(warnings, warning)
 	}
 	return &hoistv1.TemplateReceipt{Warnings: warnings, Receipt: receipt}, nil
 }

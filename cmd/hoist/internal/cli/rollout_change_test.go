@@ -6,6 +6,8 @@ import (
 	"testing"
 
 	"github.com/stretchr/testify/require"
+
+	"github.com/hoistflags/hoist/cmd/hoist/internal/failure"
 )
 
 func writeSearchFile(t *testing.T, serve string) string {
@@ -64,5 +66,5 @@ func TestRolloutAbort_StatesWhatAPercentageKeeps(t *testing.T) {
 func TestEnvBudget_SuggestsTheFractionForAPercentage(t *testing.T) {
 	t.Parallel()
 	startDevServer(t)
-	mustFail(t, failure.ExitFailed, "the fraction 0.999", "env", "budget", "-f", writeTempFile(t, "budget.yaml", "objective: 99.9%\n"))
+	mustFail(t, failure.ExitUsage, "the fraction 0.999", "env", "budget", "-f", writeTempFile(t, "budget.yaml", "objective: 99.9%\n"))
 }

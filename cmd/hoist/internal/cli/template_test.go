@@ -196,3 +196,15 @@ func TestTemplatePut_HasRequestHealthUnlessRemoved(t *testing.T) {
 	timed := hoisttest.WriteTempFile(t, "b.yaml", "{generate: {list: [100], hold: 1m}, analysis: none}")
 	require.Equal(t, "none", metricsAfter("timed", "-f", timed))
 }
+
+func TestApply_WarnsOfADefaultTemplateWithoutRequestHealth(t *testing.T) {
+	t.Parallel()
+	startDevServer(t)
+	apply := func(moreMetrics string) string {
+		return mustRunLine(t, "apply "+writeTempFile(t, "flags.yaml", `templates: [{key: standard, default: true, plan: {
+  generate: {list: [10, 100], hold: 1h}, analysis: {background: {metrics: [
+  {name: errors, interval: 1m, scope: global, failureCondition: result > 1, web: {url: "http://127.0.0.1:1/"}}`+moreMetrics+`]}}}}]`))
+	}
+	require.Contains(t, apply(""), "do not check request health")
+	require.NotContains(t, apply(", {name: requests, requests: {}}"), "request health")
+}

@@ -76,7 +76,8 @@ Rollouts that already run keep their plan. In a protected environment, and under
 		if err != nil {
 			return err
 		}
-		if request.Plan, err = templatePlan(c, file, storedPlan); err != nil {
+		request.Plan, err = templatePlan(c, file, storedPlan)
+		if err != nil {
 			return err
 		}
 		addsRequestHealth := false

@@ -32,7 +32,8 @@ func removeRequestHealth(p *model.Plan) bool {
 		return false
 	}
 	before := len(b.Metrics)
-	if b.Metrics = slices.DeleteFunc(b.Metrics, func(m model.Metric) bool { return m.Requests != nil }); len(b.Metrics) == 0 {
+	b.Metrics = slices.DeleteFunc(b.Metrics, func(m model.Metric) bool { return m.Requests != nil })
+	if len(b.Metrics) == 0 {
 		p.Analysis.Background = nil
 	}
 	return len(b.Metrics) < before

@@ -38,6 +38,15 @@ type freezeTable struct{ *State }
 
 func (s *State) freezeTable() freezeTable { return freezeTable{s} }
 
+// freezesAt returns the freezes that count against a plan that starts at the time start, in unix ms. 0 means now.
+func (ft freezeTable) freezesAt(l *freezeList, start int64) *freezeList {
+	if ft.version < stateversion.PlansAfterFreezes {
+		return l
+	}
+	hasEnded := func(f *model.Frozen) bool { return f.Until != 0 && f.Until <= start }
+	return &freezeList{freezes: slices.DeleteFunc(slices.Clone(l.freezes), hasEnded)}
+}
+
 // replaces reports whether a new freeze replaces an old one. Since state version 2 the actor and the kind must match, so that a one-hour
 // freeze cannot end another operator's indefinite freeze.
 func (ft freezeTable) replaces(f, old *model.Frozen) bool {

@@ -9,6 +9,7 @@ import (
 
 	"github.com/hoistflags/hoist/fsm"
 	"github.com/hoistflags/hoist/fsm/model"
+	"github.com/hoistflags/hoist/fsm/replay/stateversion"
 )
 
 // At every scope, a freeze blocks increases of exposure and allows everything else.
@@ -230,4 +231,44 @@ func TestFreeze_RepetitionChangesNothing(t *testing.T) {
 	n, freeze := newNode(t), fsm.Freeze{Scope: dev, Reason: "incident 7"}
 	require.True(t, n.mustApply(freeze).Changed)
 	require.False(t, n.mustApply(freeze).Changed)
+}
+
+// plansStartingAt returns a requested rollout of flag f and a schedule of flag g.
+func plansStartingAt(t *testing.T, at int64) (request, schedule fsm.Command) {
+	start := fsm.StartRollout{Plan: planForFlagF(t, `[{"setWeight":50},{"hold":"1h"}]`)}
+	disable := &model.Schedule{Flag: "g", Action: model.ActionDisable, Start: time.UnixMilli(at).UTC().Format(model.InstantLayout)}
+	return fsm.OpenChange{Scope: dev, Title: "launch", StartAt: at, Commands: []fsm.Command{start}},
+		fsm.PutSchedule{Scope: dev, Schedule: disable}
+}
+
+func TestFreeze_AllowsPlansThatStartAfterIt(t *testing.T) {
+	const hour = 3_600_000
+	n := newNode(t)
+	n.putFlags(flagServingOff("f"), flagServingOff("g"))
+	n.mustApply(fsm.Freeze{Scope: dev, Reason: "sale", For: 2 * hour})
+	request, schedule := plansStartingAt(t, n.now+hour)
+	n.requireRejected(model.KindFrozen, request)
+	n.requireRejected(model.KindFrozen, schedule)
+
+	at := n.now + 3*hour
+	request, schedule = plansStartingAt(t, at)
+	n.mustApply(fsm.Freeze{Scope: dev, Of: model.OfTenant, Reason: "incident"})
+	n.requireRejected(model.KindFrozen, request)
+	n.requireRejected(model.KindFrozen, schedule)
+
+	n.mustApply(fsm.Unfreeze{Scope: dev, Of: model.OfTenant})
+	n.mustApply(schedule)
+	id := n.openChangeAsUser("ann", dev, request)
+	require.NotNil(t, n.devEnv().Frozen())
+	n.runDueChangeAt(at, id, fsm.ChangeApplied)
+	require.Len(t, n.devEnv().LiveRollouts(), 1)
+}
+
+func TestFreeze_RejectsPlansThatStartAfterItAtVersion12(t *testing.T) {
+	n := nodeOfVersion(t, stateversion.PlansAfterFreezes-1)
+	n.putFlags(flagServingOff("f"), flagServingOff("g"))
+	n.mustApply(fsm.Freeze{Scope: dev, Reason: "sale", For: 60_000})
+	request, schedule := plansStartingAt(t, n.now+120_000)
+	n.requireRejected(model.KindFrozen, request)
+	n.requireRejected(model.KindFrozen, schedule)
 }

@@ -2,6 +2,7 @@ package fsm
 
 import (
 	"slices"
+	"time"
 
 	"github.com/hoistflags/hoist/evaluator"
 	"github.com/hoistflags/hoist/fsm/model"
@@ -55,7 +56,8 @@ func (d scheduleDraft) put(c PutSchedule) error {
 // add adds a schedule created through the API. Its override has no effect until its time comes.
 func (d scheduleDraft) add(c PutSchedule, t *itemEdit) error {
 	s := *c.Schedule
-	if f := d.env.FrozenFor(s.Flag); f != nil {
+	start, _ := time.Parse(model.InstantLayout, s.Start) // without a start, it is the zero time, before the end of any freeze
+	if f := d.state.freezeTable().freezesAt(&d.env.freezeList, start.UnixMilli()).FrozenFor(s.Flag); f != nil {
 		return frozenError(c, f)
 	}
 	progress, continues := d.continueDropped(&s, t)

@@ -192,6 +192,8 @@ const (
 	AutoApply         = 13 // a request can be marked so that its last approval schedules it for that moment
 	PipelineAuthors   = 13 // the user who triggered a pipeline counts as an author of its requests
 
+	PlansAfterFreezes = 13 // a request or a schedule that starts after a freeze can be planned during it
+
 	ServerEvents = 13 // by default, a flag that pages cannot read is measured by the events of servers alone
 
 	DefaultGossipKey = 13 // the servers of a cluster without a gossip key adopt their default key; apply does not depend on it

@@ -113,7 +113,7 @@ test("review: the author cannot approve, requests a reviewer, and schedules the 
   assert.deepEqual((await hoist.call("ChangeService/Get", { id })).change.reviewers, ["Bob", "qa"]);
   await hoist.call("ChangeService/Move", { id, move: "approve" }, bob);
   await button(page, "Schedule").click();
-  await typeInto(page.getByLabel("Apply at (Asia/Tokyo)"), "2040-01-01T18:00");
+  await typeInto(page.getByLabel("Apply at"), "2040-01-01T18:00");
   await button(page.getByRole("dialog"), "Schedule").click();
   await page.locator(".start-time", { hasText: /^Scheduled for/ }).waitFor();
   assert.equal(

@@ -51,7 +51,7 @@ testInEachMode("targets: one write covers a target and its end date", async (_, 
   await typeInto(page.getByLabel("Add to Targets of on"), "acme");
   await page.keyboard.press("Enter");
   await button(page, "End date").click();
-  await typeInto(page.getByLabel("Ends at (Europe/Berlin)"), "2040-03-01T09:00");
+  await typeInto(page.getByLabel("Ends at"), "2040-03-01T09:00");
   await assertAccessible(page);
   await button(page, "Set end date").click();
   await page.locator(".draft-bar .effect", { hasText: /Until 1 March 2040, 09:00 CET.*acme/ }).waitFor();
@@ -226,6 +226,8 @@ test("kill: names the launch that it holds, and the unkill after it is loud, als
   await dialog.getByText("The flag was changed during the kill").waitFor();
   await dialog.getByText("Everyone gets on instead of off.").waitFor();
   await assertAccessible(page);
+  await button(dialog, "Propose to release to everyone").click();
+  await dialog.getByText("Nothing was done, because flag incident in production has changed.").waitFor();
   await button(dialog, "Propose to release to everyone").click();
   await page.getByRole("link", { name: "Unkill incident" }).click();
   await page.getByRole("heading", { name: "Unkill incident" }).waitFor();

@@ -35,7 +35,7 @@ export function timingProblem(env: string, draft: Draft): string {
   if (draft.later !== undefined && endError(draft)) {
     return endError(draft);
   }
-  const start = draft.later ? Date.parse(draft.later) : Date.now();
+  const start = draft.later ? Date.parse(startOf(draft.later) ?? "") : Date.now();
   const early = Object.entries(definitionOf(draft).until ?? {}).find(
     ([key, at]) => at !== draft.base.flag?.until?.[key] && Date.parse(at) <= start,
   );

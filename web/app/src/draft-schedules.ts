@@ -4,7 +4,7 @@ import type { ScheduleJson } from "./api/hoist/v1/schedule_pb";
 import { diffDefinitions } from "./diff";
 import { type Draft, same, type Timing, without } from "./draft";
 import { finalizeDraft, unsavedRuleId } from "./draft-edits";
-import { fromLocalInput, localZone, parseTimeOfDay, toLocalInput } from "./local-time";
+import { fromLocalInput, parseTimeOfDay, toLocalInput, wallTimeOf, zoneOf } from "./local-time";
 import { isReturn, parseCron, recurrences } from "./planned";
 import { targetKeys, targetRules, withTargets } from "./flag-edits";
 
@@ -116,11 +116,11 @@ export function planSchedules(draft: ScheduledDraft): { schedules: ScheduleJson[
   if (endError(draft)) {
     return reject(endError(draft));
   }
-  const times = { flag: flag.key, start, end, timezone: localZone() };
+  const times = { flag: flag.key, start, end, timezone: zoneOf(later) };
   if (!weekdays) {
     return { schedules: actions.map((action) => ({ ...action, ...times, land: !end || undefined })) };
   }
-  const dailyStart = later.slice(11);
+  const dailyStart = wallTimeOf(later).slice(11);
   const starts = actions.map((action) => ({ ...action, ...times, cron: cronOf(dailyStart, weekdays) }));
   if (!dailyEnd) {
     return { schedules: starts };
@@ -157,11 +157,12 @@ function settingsOf({
 /** draftOfSchedules returns the draft that planSchedules turns into these schedules, or undefined if a draft would lose a setting. */
 export function draftOfSchedules(saved: FlagJson, schedules: ScheduleJson[]): (Timing & { flag: FlagJson }) | undefined {
   const starts = schedules.filter((s) => !isReturn(s));
-  const { start, end, cron } = starts[0] ?? {};
+  const { start, end, cron, timezone } = starts[0] ?? {};
+  const zone = cron ? timezone || "UTC" : undefined; // a repetition follows the clocks of its own zone
   const draft = {
     flag: starts.reduce(withAction, saved),
-    later: toLocalInput(start),
-    until: end && toLocalInput(end),
+    later: toLocalInput(start, zone),
+    until: end && toLocalInput(end, zone),
     weekdays: parseCron(cron)?.weekdays,
     dailyEnd: parseCron(schedules.find(isReturn)?.cron)?.time,
   };

@@ -73,16 +73,43 @@ export function parseInstant(text: string | null): string | undefined {
   return valid ? new Date(text).toISOString().replace(".000Z", "Z") : undefined;
 }
 
-/** toLocalInput returns the value of a DateTimeInput for an instant. */
-export function toLocalInput(at: string | undefined): string {
-  const time = new Date(at ?? "");
-  return at ? new Date(time.getTime() - time.getTimezoneOffset() * 60_000).toISOString().slice(0, 16) : "";
+// The value of a DateTimeInput is a wall-clock time in the browser's zone, such as "2099-03-01T09:00". Another zone follows it in brackets,
+// as in "2099-03-01T09:00[America/New_York]".
+
+export const zoneOf = (value: string): string => /\[(.+)\]$/.exec(value)?.[1] ?? localZone();
+
+export const wallTimeOf = (value: string): string => value.replace(/\[.+\]$/, "");
+
+/** inZone returns the value that has the same wall-clock time in another zone. */
+export const inZone = (value: string, zone: string): string => wallTimeOf(value) + (zone === localZone() ? "" : `[${zone}]`);
+
+const offsetFormats = new Map<string, Intl.DateTimeFormat>();
+
+/** offsetMs returns how far the clocks of a zone are ahead of UTC at a Unix time in milliseconds. */
+function offsetMs(time: number, timeZone: string): number {
+  const format = offsetFormats.get(timeZone) ?? new Intl.DateTimeFormat("en-US", { timeZone, timeZoneName: "longOffset" });
+  offsetFormats.set(timeZone, format);
+  const [, sign, hours = 0, minutes = 0] = /GMT([+-])(\d\d):(\d\d)/.exec(format.format(time)) ?? [];
+  return (sign === "-" ? -1 : 1) * (Number(hours) * 60 + Number(minutes)) * 60_000;
 }
 
-/** fromLocalInput returns the instant of the value of a DateTimeInput, or undefined if it is incomplete or skipped by a clock change. */
+/** toLocalInput returns the value of a DateTimeInput for an instant. */
+export function toLocalInput(at: string | undefined, zone = localZone()): string {
+  const time = Date.parse(at ?? "");
+  return at ? inZone(new Date(time + offsetMs(time, zone)).toISOString().slice(0, 16), zone) : "";
+}
+
+/**
+ * fromLocalInput returns the instant of the value of a DateTimeInput, or undefined if it is incomplete or skipped by a clock change. Of a
+ * time that occurs twice, it returns the first.
+ */
 export function fromLocalInput(value: string): string | undefined {
-  const at = Number.isNaN(Date.parse(value)) ? undefined : parseInstant(new Date(value).toISOString());
-  return toLocalInput(at) === value ? at : undefined;
+  const [zone, asUtc, day] = [zoneOf(value), Date.parse(`${wallTimeOf(value)}Z`), 86_400_000];
+  if (Number.isNaN(asUtc)) {
+    return undefined;
+  }
+  const candidates = [asUtc - day, asUtc + day].map((near) => parseInstant(new Date(asUtc - offsetMs(near, zone)).toISOString()));
+  return candidates.find((at) => at && toLocalInput(at, zone) === value);
 }
 
 /** parseTimeOfDay returns a time such as "09:30" for "9:30", "0930" or "9.30 am", or undefined if the text is not a time. */

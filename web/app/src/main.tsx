@@ -1,6 +1,7 @@
 import { render } from "preact";
 import { useEffect } from "preact/hooks";
 import { href, navigate, query } from "./address";
+import { followFreezes } from "./freezes";
 import { Overlays } from "./parts/dialog";
 import { Skeleton } from "./parts/skeleton";
 import { currentDetail, currentScreen, currentScreenName } from "./screen-table";
@@ -48,4 +49,5 @@ render(
   document.body,
 );
 storeDrafts();
+followFreezes();
 start();

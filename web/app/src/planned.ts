@@ -1,8 +1,9 @@
 // The planned changes of a flag. Schedules, end dates of targets, and requests or promotions with a start time all have this one form.
 import type { ChangeJson } from "./api/hoist/v1/change_pb";
 import type { FlagJson } from "./api/hoist/v1/flag_pb";
+import type { FreezeJson } from "./api/hoist/v1/rollout_pb";
 import type { ScheduleJson } from "./api/hoist/v1/schedule_pb";
-import { isBlocked, startsLater } from "./review-status";
+import { isBlocked, startsLater, waitsForFreeze } from "./review-status";
 import { percent, ruleName, valueText } from "./served";
 import { listNames } from "./format";
 import { formatInstant, localZone } from "./local-time";
@@ -21,6 +22,10 @@ export interface PlannedChange {
   target?: string;
   /** Why it will not happen as things stand, or undefined if it will. */
   obstacle?: string;
+  /** The keys of the flags that it changes. */
+  flags: string[];
+  /** It waits for the end of a freeze. */
+  isFrozen?: boolean;
   /** The stop that holds it. */
   heldBy?: string;
   /** Why it will do less than its author was shown. */
@@ -88,9 +93,13 @@ function groupSchedules(schedules: ScheduleJson[]): ScheduleJson[][] {
   return [...groups.values()];
 }
 
-function plannedSchedules(schedules: ScheduleJson[], flag: FlagJson | undefined): PlannedChange {
+/** isFrozenAt reports whether a freeze covers a flag at an instant, or now. Without a flag, only freezes of whole environments count. */
+export const isFrozenAt = (freezes: FreezeJson[], flag: string | undefined, at?: string): boolean =>
+  freezes.some((f) => (!f.flag || f.flag === flag) && (!f.until || !at || Date.parse(f.until) > Date.parse(at)));
+
+function plannedSchedules(schedules: ScheduleJson[], flag: FlagJson | undefined, freezes: FreezeJson[]): PlannedChange {
   const obstacle = schedules.map((s) => scheduleObstacles[s.status ?? ""] ?? (s.blocker && "blocked")).find(Boolean);
-  const { status, cron, start, end, next, action, targetValue, hold } = schedules.at(-1) ?? {};
+  const { status, cron, start, end, next, action, targetValue, hold, flag: key = "" } = schedules.at(-1) ?? {};
   const starts = schedules.every(isReturn) ? schedules : schedules.filter((s) => !isReturn(s)).reverse();
   const actions = listNames(starts.map((s, i) => describeSchedule(s, flag, "`").replace(/^T/, i > 0 ? "t" : "T")));
   const period = [describeRecurrence(schedules), end && `until ${formatInstant(end)}`].filter(Boolean);
@@ -98,6 +107,8 @@ function plannedSchedules(schedules: ScheduleJson[], flag: FlagJson | undefined)
     causes: schedules.map((s) => `schedule/${s.id}`),
     at: hold?.due ?? next ?? (obstacle && !cron ? start : undefined),
     what: end && (cron ? next === end : status === "active") ? `End of “${actions}”` : [actions, ...period].join(", "),
+    flags: [key],
+    isFrozen: Boolean(next) && isFrozenAt(freezes, key, next),
     schedules,
     target: action === "REMOVE_TARGET" ? (targetValue as string) : undefined,
     obstacle,
@@ -112,16 +123,25 @@ function plannedRequest(c: ChangeJson): PlannedChange[] {
     causes: [`${c.kind === "promotion" ? "promotion" : "change"}/${c.id}`],
     at: c.scheduledAt ?? c.startAt,
     what: (c.title ?? "").replaceAll("`", "'"),
+    flags: c.writtenFlags ?? [],
+    isFrozen: waitsForFreeze(c),
     review: c.id,
     heldBy: c.hold?.reason,
-    obstacle: c.hold ? "held" : isBlocked(c) ? "blocked" : isScheduled ? undefined : notApproved,
+    obstacle: c.hold ? "held" : isBlocked(c) && !waitsForFreeze(c) ? "blocked" : isScheduled ? undefined : notApproved,
     notice: c.notice,
   };
   return isScheduled || c.hold || startsLater(c) ? [change] : [];
 }
 
 /** plannedChanges returns the planned changes among the schedules and the open requests of one flag, the earliest first. */
-export const plannedChanges = (flag: FlagJson | undefined, schedules: ScheduleJson[], requests: ChangeJson[]): PlannedChange[] =>
-  [...groupSchedules(schedules).map((group) => plannedSchedules(group, flag)), ...requests.flatMap(plannedRequest)].sort(
-    (a, b) => (Date.parse(a.at ?? "") || Infinity) - (Date.parse(b.at ?? "") || Infinity) || 0,
-  );
+export const plannedChanges = (
+  flag: FlagJson | undefined,
+  schedules: ScheduleJson[],
+  requests: ChangeJson[],
+  freezes: FreezeJson[] = [],
+): PlannedChange[] =>
+  [...groupSchedules(schedules).map((group) => plannedSchedules(group, flag, freezes)), ...requests.flatMap(plannedRequest)].sort(byTime);
+
+/** byTime puts the changes without a time last. */
+export const byTime = (a: PlannedChange, b: PlannedChange): number =>
+  (Date.parse(a.at ?? "") || Infinity) - (Date.parse(b.at ?? "") || Infinity) || 0;

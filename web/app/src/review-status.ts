@@ -43,9 +43,16 @@ export const needsApproval = (c: ChangeJson): boolean =>
   !isBlocked(c) &&
   (missingApprovals(c) > 0 || Boolean(c.needsOperator) || (c.status !== "SCHEDULED" && !allows(c, "apply")));
 
+/** waitsForFreeze reports whether only a freeze keeps a scheduled request from running. A promotion does not wait, but fails. */
+export const waitsForFreeze = (c: ChangeJson): boolean =>
+  c.status === "SCHEDULED" && c.kind !== "promotion" && Boolean(c.blockers?.length && c.blockers.every((b) => b.code === "FROZEN"));
+
 export function reviewStatus(c: ChangeJson): string {
   if (c.hold) {
     return "Held";
+  }
+  if (waitsForFreeze(c)) {
+    return "Frozen";
   }
   if (isBlocked(c)) {
     return "Cannot be applied";

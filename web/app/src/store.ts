@@ -90,7 +90,7 @@ async function loadFlags(env: string): Promise<void> {
 }
 
 /** loadOverrides fetches the running rollouts and the schedules of an environment. */
-async function loadOverrides(env: string): Promise<void> {
+export async function loadOverrides(env: string): Promise<void> {
   const [{ rollouts: running }, { schedules: planned }] = await Promise.all([
     api.read("RolloutService/List", { environment: env, live: true }),
     api.read("ScheduleService/List", { environment: env }),

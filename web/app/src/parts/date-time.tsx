@@ -1,6 +1,6 @@
 // Fields for a date and a time of day. The browser's own time field follows its locale, but the UI writes all times with 24 hours.
-import { useState } from "preact/hooks";
-import { parseTimeOfDay } from "../local-time";
+import { useMemo, useRef, useState } from "preact/hooks";
+import { parseTimeOfDay, inZone, localZone, wallTimeOf, zoneOf } from "../local-time";
 
 interface Props {
   id?: string;
@@ -36,12 +36,48 @@ export function TimeOfDayInput({ id, label, value, change, invalid, describedBy 
   );
 }
 
-/** DateTimeInput edits a local time such as "2099-03-01T06:00". It passes on "" if the date is cleared, and incomplete input as it is. */
-export function DateTimeInput({ id, label, value, change, invalid, describedBy, focus }: Props) {
-  const [, day = "", time = ""] = /^(.*?)T(.*)$/.exec(value) ?? [];
+function ZoneSelect({ zone, change }: { zone: string; change: (zone: string) => void }) {
+  const options = useMemo(
+    () =>
+      [...new Set([localZone(), "UTC", ...Intl.supportedValuesOf("timeZone"), zone])].map((name) => (
+        <option key={name} value={name}>
+          {name.replaceAll("_", " ")}
+        </option>
+      )),
+    [zone],
+  );
+  return (
+    <select aria-label="Time zone" value={zone} onChange={(e) => change(e.currentTarget.value)}>
+      {options}
+    </select>
+  );
+}
+
+/**
+ * DateTimeInput edits a time as toLocalInput writes it. It passes on "" if the date is cleared, and incomplete input as it is. It offers a
+ * choice of zones, unless fixedZone names the zone that another field has chosen.
+ */
+export function DateTimeInput({
+  id,
+  label,
+  value,
+  change: passOn,
+  invalid,
+  describedBy,
+  focus,
+  fixedZone,
+}: Props & { fixedZone?: string }) {
+  const [, day = "", time = ""] = /^(.*?)T(.*)$/.exec(wallTimeOf(value)) ?? [];
+  const lastZone = useRef(localZone()); // an empty value has none
+  lastZone.current = fixedZone ?? (value ? zoneOf(value) : lastZone.current);
+  const change = (next: string) => passOn(next && inZone(next, lastZone.current));
+  const setZone = (zone: string) => {
+    lastZone.current = zone;
+    change(value);
+  };
   const readDay = ({ currentTarget: input }: { currentTarget: HTMLInputElement }) => {
     const next = input.value || input.validity.badInput ? `${input.value}T${time || "00:00"}` : "";
-    if (next !== value) {
+    if (next !== wallTimeOf(value)) {
       change(next);
     }
   };
@@ -66,6 +102,7 @@ export function DateTimeInput({ id, label, value, change, invalid, describedBy, 
         invalid={invalid}
         describedBy={describedBy}
       />
+      {!fixedZone && <ZoneSelect zone={lastZone.current} change={setZone} />}
     </span>
   );
 }

@@ -1,8 +1,9 @@
 // How a planned change looks in the flag list, the timeline and the unkill dialog.
 import { screen } from "../address";
+import { freezesOf } from "../freezes";
 import { formatInstant, formatLocalDay } from "../local-time";
-import { notApproved, type PlannedChange, plannedChanges } from "../planned";
-import { flags, reviews, schedulesOf } from "../store";
+import { notApproved, type PlannedChange, plannedChanges, byTime } from "../planned";
+import { flags, reviews, schedulesOf, schedules } from "../store";
 import { CodeText, Icon } from "./basics";
 
 export const plannedChangesOf = (env: string, key: string): PlannedChange[] =>
@@ -10,29 +11,51 @@ export const plannedChangesOf = (env: string, key: string): PlannedChange[] =>
     flags.value.get(env)?.get(key)?.flag,
     schedulesOf(env, key),
     reviews.value.filter((c) => c.environment === env && c.writtenFlags?.includes(key)),
+    freezesOf(env),
   );
 
-function outlook({ obstacle, heldBy, notice }: PlannedChange): string {
+/** allPlannedChanges returns the planned changes of an environment, the earliest first. */
+export function allPlannedChanges(env: string): PlannedChange[] {
+  const keys = new Set(schedules.value.get(env)?.map((s) => s.flag ?? ""));
+  const requests = reviews.value.filter((c) => c.environment === env);
+  return [
+    ...[...keys].flatMap((key) => plannedChanges(flags.value.get(env)?.get(key)?.flag, schedulesOf(env, key), [], freezesOf(env))),
+    ...plannedChanges(undefined, [], requests),
+  ].sort(byTime);
+}
+
+function outlook({ obstacle, heldBy, notice, isFrozen }: PlannedChange): string {
   if (heldBy) {
     return `Held, because ${heldBy}`;
   }
   if (obstacle) {
     return obstacle === notApproved ? "Waiting for approval" : `Will not run: ${obstacle}`;
   }
+  if (isFrozen) {
+    return "Waits for the unfreeze";
+  }
   return notice ? `Weakened: ${notice}` : "Will run";
 }
 
-export const needsAttention = (change: PlannedChange) => Boolean(change.obstacle || change.notice);
+export const needsAttention = (change: PlannedChange) => Boolean(change.obstacle || change.notice || change.isFrozen);
 
 /** Outlook reports whether a planned change will happen as planned. */
 export const Outlook = ({ of }: { of: PlannedChange }) => (
   <span class={needsAttention(of) ? "badge wait" : "badge"} title={of.heldBy ? outlook(of) : of.notice}>
-    {of.heldBy ? "Held" : of.notice && !of.obstacle ? "Weakened" : outlook(of)}
+    {of.heldBy ? "Held" : of.notice && !of.obstacle && !of.isFrozen ? "Weakened" : outlook(of)}
   </span>
 );
 
 /** PlannedList shows the time of each change, what it does, and by default whether it will happen. */
-export function PlannedList({ changes, withOutlook = true }: { changes: PlannedChange[]; withOutlook?: boolean }) {
+export function PlannedList({
+  changes,
+  withOutlook = true,
+  withFlags,
+}: {
+  changes: PlannedChange[];
+  withOutlook?: boolean;
+  withFlags?: boolean;
+}) {
   return changes.length === 0 ? null : (
     <ul class="planned" aria-label="Planned changes">
       {changes.map((change) => (
@@ -40,7 +63,13 @@ export function PlannedList({ changes, withOutlook = true }: { changes: PlannedC
           <p class="small">
             <b>{change.at ? formatInstant(change.at) : "Recurring"}</b> {(withOutlook || change.notice) && <Outlook of={change} />}
           </p>
-          <p>{change.review ? <a href={screen({ review: change.review })}>{change.what}</a> : <CodeText text={change.what} />}</p>
+          <p>
+            {change.review ? (
+              <a href={screen({ review: change.review })}>{change.what}</a>
+            ) : (
+              <CodeText text={withFlags ? `\`${change.flags.join()}\`: ${change.what}` : change.what} />
+            )}
+          </p>
         </li>
       ))}
     </ul>

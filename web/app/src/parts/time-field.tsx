@@ -1,5 +1,5 @@
 import { useState } from "preact/hooks";
-import { fromLocalInput, localZone, toLocalInput } from "../local-time";
+import { fromLocalInput, localZone, toLocalInput, zoneOf } from "../local-time";
 import { ErrorMessage } from "./fields";
 import { DateTimeInput } from "./date-time";
 
@@ -13,11 +13,15 @@ interface Props {
   required?: boolean;
 }
 
-/** TimeField edits an instant in the browser's time zone. It keeps an incomplete time, and reports it instead of passing it on. */
+/** TimeField edits an instant in a zone of the user's choice. It keeps an incomplete time, and reports it instead of passing it on. */
 export function TimeField({ id, label, value, change, required }: Props) {
   const [invalid, setInvalid] = useState<{ text: string; replaces: string | undefined }>();
+  const [zone, setZone] = useState(localZone);
   const typed = invalid?.replaces === value ? invalid : undefined;
   const read = (text: string) => {
+    if (text) {
+      setZone(zoneOf(text));
+    }
     const instant = fromLocalInput(text);
     const valid = instant !== undefined || (!required && text === "");
     setInvalid(valid ? undefined : { text, replaces: value });
@@ -30,12 +34,12 @@ export function TimeField({ id, label, value, change, required }: Props) {
       <label for={id}>{label}</label>
       <DateTimeInput
         id={id}
-        value={typed?.text ?? toLocalInput(value)}
+        value={typed?.text ?? toLocalInput(value, zone)}
         invalid={Boolean(typed)}
         describedBy={typed && `${id}-error`}
         change={read}
       />
-      <ErrorMessage id={`${id}-error`} text={typed && `Enter a complete date and time that exists in ${localZone()}.`} />
+      <ErrorMessage id={`${id}-error`} text={typed && `Enter a complete date and time that exists in ${zone}.`} />
     </div>
   );
 }

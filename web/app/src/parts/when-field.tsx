@@ -1,6 +1,6 @@
 // The choice between "Now" and a date, which every write that can wait offers in the same way.
 import type { ComponentChildren } from "preact";
-import { fromLocalInput, localZone, toLocalInput } from "../local-time";
+import { fromLocalInput, zoneOf, toLocalInput } from "../local-time";
 import { DateTimeInput } from "./date-time";
 
 /** Later is a local time as it is typed, or undefined for "Now". */
@@ -58,12 +58,11 @@ export function WhenField({ id, later, change, children }: Props) {
             Starts
             <DateTimeInput
               id={id}
-              label={`Start time (${localZone()})`}
+              label={`Start time (${zoneOf(later)})`}
               invalid={Boolean(whenError(later))}
               value={later}
               change={change}
             />
-            <span class="small muted">{localZone()}</span>
           </span>
           {children}
         </div>

@@ -1,21 +1,19 @@
 // The upcoming changes of Activity: the next steps of rollouts, the next runs of schedules, and scheduled change requests.
 import type { ComponentChildren } from "preact";
-import { api } from "../api";
 import type { RolloutJson } from "../api/hoist/v1/rollout_pb";
 import type { ScheduleJson } from "../api/hoist/v1/schedule_pb";
 import { screen } from "../address";
-import { useLoaded } from "../loaded";
+import { capitalized } from "../format";
 import { usePaged } from "../parts/paged";
+import { allPlannedChanges, needsAttention, Outlook } from "../parts/planned";
+import type { PlannedChange } from "../planned";
 import { percent } from "../served";
 import { ActionButton } from "../parts/act";
-import { actorName, formatSpan } from "../parts/basics";
+import { actorName, formatSpan, CodeText } from "../parts/basics";
 import { Estimate } from "../parts/estimate";
 import { errorText, toast } from "../parts/dialog";
-import { LoadState } from "../parts/load-state";
-import { reviewStatus } from "../review-status";
-import { environment, reviews, rollouts } from "../store";
+import { loadOverrides, reviews, rollouts } from "../store";
 import { reportWrite, write } from "../write";
-import { describeSchedule } from "../planned";
 import { confirmMove } from "./rollout-actions";
 
 interface Entry {
@@ -26,6 +24,7 @@ interface Entry {
   at: string;
   what: ComponentChildren;
   about: ComponentChildren;
+  plan?: PlannedChange;
   pause?: { verb: "rollout.pause" | "schedule.pause"; run: () => void };
 }
 
@@ -34,7 +33,7 @@ function until(at: string): string {
   return `in ${formatSpan(left)}${left > 3600 && left < 86_400 && left % 3600 >= 60 ? ` ${formatSpan(left % 3600)}` : ""}`;
 }
 
-function upcomingChanges(env: string, running: RolloutJson[], plans: ScheduleJson[], then: () => void): Entry[] {
+function upcomingChanges(env: string, running: RolloutJson[]): Entry[] {
   const steps = running
     .filter((r) => r.phase !== "paused" && r.holdEnd)
     .map((r): Entry => {
@@ -50,63 +49,49 @@ function upcomingChanges(env: string, running: RolloutJson[], plans: ScheduleJso
             From {percent(Number(r.weight ?? 0))} to <b>{share >= 100 ? "all users" : percent(share)}</b>
           </>
         ),
-        about: until(r.holdEnd ?? "") + (r.metrics?.some((m) => !m.dryRun) ? ", if its metrics pass" : ""),
+        about:
+          (r.freeze ? "After the unfreeze and the rest of its hold" : until(r.holdEnd ?? "")) +
+          (r.metrics?.some((m) => !m.dryRun) ? ", if its metrics pass" : ""),
         pause: { verb: "rollout.pause", run: () => confirmMove(r, "pause", () => undefined) },
       };
     });
-  const planned = plans
-    .filter((s) => s.status === "waiting" && (s.next ?? s.start) && !(s.end && s.next === s.end))
-    .map((s): Entry => {
-      const at = s.next ?? s.start ?? "";
-      const pause = async () => {
-        try {
-          const { receipt } = await write("ScheduleService/Pause", { environment: env, id: s.id }, `${s.flag}: pause a schedule`);
-          reportWrite(receipt, `${s.flag}: schedule paused.`);
-          then();
-        } catch (e) {
-          toast.value = { text: errorText(e), harm: true };
-        }
-      };
+  const pause = async ({ id, flag }: ScheduleJson) => {
+    try {
+      const { receipt } = await write("ScheduleService/Pause", { environment: env, id }, `${flag}: pause a schedule`);
+      reportWrite(receipt, `${flag}: schedule paused.`);
+      await loadOverrides(env);
+    } catch (e) {
+      toast.value = { text: errorText(e), harm: true };
+    }
+  };
+  const planned = allPlannedChanges(env)
+    .filter((plan) => plan.at && plan.obstacle !== "paused")
+    .map((plan): Entry => {
+      const { at = "", review, schedules: [first, ...others] = [] } = plan;
+      const origin = first ? "by a schedule" : `proposed by ${actorName(reviews.value.find((c) => c.id === review)?.author)}`;
+      // Pausing one schedule of a group could stop its end but not its start. The flag's timeline pauses the whole group.
+      const canPause = first?.status === "waiting" && others.length === 0 && !first.metadata?.group;
       return {
-        id: `plan-${s.id}`,
-        name: s.flag ?? "",
-        href: screen({ flag: s.flag }),
+        id: plan.causes.join(),
+        name: first?.flag ?? plan.what,
+        href: screen(first ? { flag: first.flag } : { review }),
         at,
-        what: <b>{describeSchedule(s)}</b>,
-        about: `${until(at)}, by a schedule`,
-        // Pausing one schedule of a group could stop its end but not its start. The flag's timeline pauses the whole group.
-        pause: s.metadata?.group ? undefined : { verb: "schedule.pause", run: () => void pause() },
+        what: <b>{first ? <CodeText text={plan.what} /> : "The request is applied"}</b>,
+        about: plan.obstacle || plan.isFrozen ? capitalized(origin) : `${until(at)}, ${origin}`,
+        plan,
+        pause: canPause ? { verb: "schedule.pause", run: () => void pause(first) } : undefined,
       };
     });
-  const requests = reviews.value
-    .filter((c) => c.environment === env && c.status === "SCHEDULED")
-    .map(({ id, title = "", scheduledAt: at = "", ...c }): Entry => {
-      const what = <b>{reviewStatus(c) === "Scheduled" ? "The request is applied" : reviewStatus(c)}</b>;
-      return {
-        id: `request-${id}`,
-        name: title,
-        href: screen({ review: id }),
-        at,
-        what,
-        about: `${until(at)}, proposed by ${actorName(c.author)}`,
-      };
-    });
-  return [...steps, ...planned, ...requests].sort((a, b) => Date.parse(a.at) - Date.parse(b.at));
+  return [...steps, ...planned].sort((a, b) => Date.parse(a.at) - Date.parse(b.at));
 }
 
 export function Upcoming({ env }: { env: string }) {
-  const schedules = useLoaded(
-    async () => (await api.read("ScheduleService/List", { environment: env })).schedules ?? [],
-    env,
-    environment.value?.revision,
-  );
-  const entries = upcomingChanges(env, rollouts.value.get(env) ?? [], schedules.data ?? [], schedules.reload);
+  const entries = upcomingChanges(env, rollouts.value.get(env) ?? []);
   const { shown, showMore } = usePaged(entries, 8);
   return (
     <aside class="panel stack start" aria-labelledby="upcoming">
       <h2 id="upcoming">Upcoming</h2>
-      <LoadState of={schedules} what="the schedules" />
-      {entries.length === 0 && schedules.data && rollouts.value.has(env) && <p class="muted">No changes are scheduled.</p>}
+      {entries.length === 0 && rollouts.value.has(env) && <p class="muted">No changes are scheduled.</p>}
       <ol class="timeline upcoming">
         {shown.map((e) => (
           <li key={e.id}>
@@ -114,7 +99,9 @@ export function Upcoming({ env }: { env: string }) {
             <div>
               <a href={e.href}>{e.name}</a>
               <p>{e.what}</p>
-              <p class="small muted">{e.about}</p>
+              <p class="small muted">
+                {e.about} {e.plan && needsAttention(e.plan) && <Outlook of={e.plan} />}
+              </p>
             </div>
             {e.pause && (
               <ActionButton verb={e.pause.verb} env={env} class="btn quiet" label={`Pause ${e.name}`} onClick={e.pause.run}>

@@ -4,6 +4,7 @@ import { api, isNotFound } from "../api";
 import type { DiffRevertResponseJson } from "../api/hoist/v1/history_pb";
 import { isBefore } from "../activity";
 import { href, navigate, query, setParameter } from "../address";
+import { freezesOf } from "../freezes";
 import { useLoaded } from "../loaded";
 import { formatInstant, localZone, parseInstant } from "../local-time";
 import { ActionButton } from "../parts/act";
@@ -18,7 +19,7 @@ import { AllChanges } from "./activity-changes";
 import { AllEvents } from "./activity-events";
 import { Upcoming } from "./activity-upcoming";
 import { UserChanges } from "./activity-user";
-import { FreezeButton, Frozen, useFreezes } from "./freeze";
+import { FreezeButton, Frozen } from "./freeze";
 import { confirmEnvironmentRevert } from "./revert";
 
 /** The recent ranges, in minutes. */
@@ -133,7 +134,7 @@ function rangeError(since: string | undefined, until: string | undefined): strin
 
 export function Activity() {
   const env = currentEnv();
-  const freezes = useFreezes(env);
+  const freezes = freezesOf(env);
   const view = query.value.get("view") === "events" ? "events" : query.value.has("user") ? "user" : "changes";
   const given = query.value.get("since");
   const since = parseInstant(given);

@@ -6,6 +6,7 @@ import type { ExperimentJson } from "../api/hoist/v1/experiment_pb";
 import type { FlagStateJson } from "../api/hoist/v1/flag_pb";
 import { navigate, query, screen } from "../address";
 import { audiencesOf, type ExperimentForm, formOf, isComparable, readForm, weightsOf } from "../experiment-form";
+import { freezesOf } from "../freezes";
 import { ActionButton } from "../parts/act";
 import { Advanced, Fact } from "../parts/basics";
 import { errorText } from "../parts/dialog";
@@ -21,7 +22,7 @@ import { MetricsStep } from "./experiment-metrics";
 import { Planner } from "./experiment-planner";
 import { ChooseFlag, VariantsStep } from "./experiment-variants";
 import { type ExperimentData, useExperiments } from "./experiments";
-import { Frozen, useFreezes } from "./freeze";
+import { Frozen } from "./freeze";
 
 function Step({ number, title, children }: { number: number; title: string; children: ComponentChildren }) {
   return (
@@ -93,7 +94,7 @@ function Form({
   const [planning, setPlanning] = useState(false);
   const [error, setError] = useState("");
   const [busy, setBusy] = useState("");
-  const freezes = useFreezes(env);
+  const freezes = freezesOf(env);
 
   const { metrics, experiments } = known;
   const primary = metrics.find((m) => m.key === typed.metric) ?? metrics.find((m) => m.good === "up") ?? metrics[0];

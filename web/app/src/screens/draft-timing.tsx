@@ -1,23 +1,26 @@
 // When the draft of a flag takes effect: now or later, and if later, whether it ends or repeats.
 import type { Draft, Timing } from "../draft";
-import { localZone, toLocalInput } from "../local-time";
+import { fromLocalInput, inZone, toLocalInput, wallTimeOf, zoneOf } from "../local-time";
 import { DateTimeInput, TimeOfDayInput } from "../parts/date-time";
 import { WhenField } from "../parts/when-field";
 import { recurrences } from "../planned";
 
 export function weekAfter(local: string): string {
-  const time = new Date(Date.parse(local) || Date.now());
-  time.setDate(time.getDate() + 7);
-  return toLocalInput(time.toISOString());
+  const from = wallTimeOf(fromLocalInput(local) ? local : toLocalInput(new Date().toISOString()));
+  return inZone(new Date(Date.parse(`${from}Z`) + 7 * 86_400_000).toISOString().slice(0, 16), zoneOf(local));
 }
 
 export function DraftTiming({ draft, change }: { draft: Draft; change: (timing: Timing) => void }) {
   const { later, until, weekdays = "", dailyEnd = "", request } = draft;
   const setStart = (time: string | undefined) =>
-    change(time === undefined ? { later: time, until: undefined, weekdays: undefined } : { later: time });
+    change(
+      time === undefined
+        ? { later: time, until: undefined, weekdays: undefined }
+        : { later: time, until: until && time ? inZone(until, zoneOf(time)) : until },
+    );
   // A repetition that ended at its daily start would omit the last day.
   const withLastDay = (end: string | undefined, days: string) =>
-    end && days && end.slice(11) === later?.slice(11) ? `${end.slice(0, 11)}23:59` : end;
+    end && days && end.slice(11) === later?.slice(11) ? inZone(`${end.slice(0, 11)}23:59`, zoneOf(end)) : end;
   const setDays = (days: string) => change({ weekdays: days, until: withLastDay(until, days), dailyEnd: draft.dailyEnd ?? "17:00" });
   // A schedule would not replace one of several items of a request.
   const canSchedule = later !== undefined && (!request || request.whole);
@@ -35,7 +38,12 @@ export function DraftTiming({ draft, change }: { draft: Draft; change: (timing: 
               Until
             </label>
             {until !== undefined && (
-              <DateTimeInput label={`End time (${localZone()})`} value={until} change={(time) => change({ until: time })} />
+              <DateTimeInput
+                label={`End time (${zoneOf(later)})`}
+                fixedZone={zoneOf(later)}
+                value={until}
+                change={(time) => change({ until: time })}
+              />
             )}
           </span>
           <span class="inline">

@@ -4,6 +4,7 @@ import { api } from "../api";
 import type { EnvironmentJson } from "../api/hoist/v1/environment_pb";
 import type { FreezeJson, GetBudgetResponseJson } from "../api/hoist/v1/rollout_pb";
 import { counted } from "../format";
+import { freezeChanges } from "../freezes";
 import { ActionButton } from "../parts/act";
 import { actorName, Icon, When } from "../parts/basics";
 import { type Policy, policyLabels, policyValue } from "../policy";
@@ -13,7 +14,7 @@ import { rolloutsNeedApproval } from "../write";
 import { Budget, BudgetBadge } from "./budget";
 import { letEditorsKill } from "./editors-may-kill";
 import { cloneEnvironment, createEnvironment, deleteEnvironment, orderEnvironments } from "./environment-dialogs";
-import { freeze, freezeChanges, freezeSubject, manualFreezes, unfreeze } from "./freeze";
+import { freeze, freezeSubject, manualFreezes, unfreeze } from "./freeze";
 import { editPolicy, resetPolicy } from "./policy-form";
 import { Detail, environmentKeys, SettingsState, Section, SettingsTable, useSettings } from "./settings-section";
 

@@ -1,35 +1,18 @@
 // Freezing and unfreezing environments. A freeze holds rollouts and schedules, but kills and aborts still work.
-import { signal } from "@preact/signals";
-import { useEffect, useState } from "preact/hooks";
 import { api } from "../api";
 import type { FreezeJson } from "../api/hoist/v1/rollout_pb";
+import { listNames } from "../format";
+import { freezeChanges } from "../freezes";
 import { ActionButton } from "../parts/act";
 import { Icon, actorName, When } from "../parts/basics";
 import { CheckField, formState, SelectField } from "../parts/choices";
 import { openDialog, toast } from "../parts/dialog";
 import { TextField } from "../parts/fields";
+import { allPlannedChanges, PlannedList } from "../parts/planned";
+import { isFrozenAt } from "../planned";
 import { Shown } from "../shown";
-import { cluster, environment, self } from "../store";
+import { loadOverrides, loadReviews, rollouts, self } from "../store";
 import { write } from "../write";
-
-/** Incremented by each freeze or unfreeze in this tab to force a reload, because neither changes the environment's revision. */
-export const freezeChanges = signal(0);
-
-export function useFreezes(env: string): FreezeJson[] {
-  const [freezes, setFreezes] = useState<FreezeJson[]>([]);
-  const revision = `${environment.value?.revision} ${cluster.value?.position?.revision} ${freezeChanges.value}`;
-  useEffect(() => {
-    let stale = false;
-    void api
-      .read("RolloutService/GetBudget", { environment: env })
-      .then((answer) => !stale && setFreezes(answer.freezes ?? []))
-      .catch(() => undefined); // the server still rejects actions during a freeze
-    return () => {
-      stale = true;
-    };
-  }, [env, revision]);
-  return freezes;
-}
 
 type Extent = Pick<FreezeJson, "of" | "flag">;
 
@@ -91,18 +74,50 @@ export function freeze(env: string): void {
 
 /** unfreeze ends the freezes that have one extent. freezes are all those that the screen shows. */
 export function unfreeze(env: string, freezes: FreezeJson[], { of, flag }: Extent = {}): void {
-  const ended = (all: FreezeJson[]) => all.filter((f) => (f.of ?? "") === (of ?? "") && (f.flag ?? "") === (flag ?? ""));
-  const shown = new Shown(ended(freezes), {
-    name: "the freeze",
-    read: async () => ended((await api.read("RolloutService/GetBudget", { environment: env })).freezes ?? []),
-    essence: (all) => all,
+  const isEnded = (f: FreezeJson) => (f.of ?? "") === (of ?? "") && (f.flag ?? "") === (flag ?? "") && f.kind !== "budget";
+  const releasedBy = (all: FreezeJson[]) => {
+    const isReleased = (key?: string) =>
+      isFrozenAt(all, key) &&
+      !isFrozenAt(
+        all.filter((f) => !isEnded(f)),
+        key,
+      );
+    const plans = allPlannedChanges(env).filter((p) => !p.obstacle && Date.parse(p.at ?? "") <= Date.now());
+    return {
+      ended: all.filter(isEnded),
+      overdue: plans.filter((p) => (p.flags.length > 0 ? p.flags.some(isReleased) : isReleased())),
+      running: (rollouts.value.get(env) ?? []).flatMap((r) => (r.phase !== "paused" && isReleased(r.flag) ? (r.flag ?? []) : [])),
+    };
+  };
+  const shown = new Shown(releasedBy(freezes), {
+    name: "the freeze, or what waits for its end,",
+    read: async () => {
+      const [status] = await Promise.all([api.read("RolloutService/GetBudget", { environment: env }), loadOverrides(env), loadReviews()]);
+      return releasedBy(status.freezes ?? []);
+    },
+    essence: ({ ended, overdue }) => [ended, overdue.map((p) => p.causes)],
     events: () =>
       ["freeze", "unfreeze"].map((action) => ({ verb: `${of || "environment"}.${action}`, environment: of && of !== "flag" ? "" : env })),
   });
   openDialog({
     title: `Unfreeze ${freezeSubject(env, { of, flag })}?`,
-    text: "Rollouts continue from their current step.",
-    more: () => <Frozen env={env} freezes={shown.value} />,
+    more: () => {
+      const { ended, overdue, running } = shown.value;
+      return (
+        <>
+          <Frozen env={env} freezes={ended} />
+          <p>
+            {overdue.length > 0 ? <b>These overdue changes take effect in {env} at once:</b> : `No planned change in ${env} is overdue.`}
+          </p>
+          <PlannedList changes={overdue} withOutlook={false} withFlags />
+          {running.length > 0 && <p>These rollouts continue from their current step: {listNames(running)}.</p>}
+          {(of === "tenant" || of === "cluster") && <p>Overdue changes in the other environments take effect too. They are not listed.</p>}
+        </>
+      );
+    },
+    get risky() {
+      return shown.value.overdue.length > 0;
+    },
     action: "Unfreeze",
     shows: [shown],
     act: async () => {

@@ -14,7 +14,7 @@ import { loadReviews } from "../store";
 import { dryRun, isProtected, reportWrite, write } from "../write";
 import { WriteEffect } from "./effect";
 import { editEnd, setEnd } from "./target-ends";
-import { toLocalInput } from "../local-time";
+import { toLocalInput, zoneOf } from "../local-time";
 
 const wording = {
   Pause: { verb: "Pause", done: "Paused." },
@@ -114,7 +114,7 @@ function actionsOf(editor: FlagEditor, change: PlannedChange): (Action | false |
       hasNextRun && [
         "Edit",
         "schedule.put",
-        () => openDraft(env, { ...draft, later: toLocalInput(next), replaces, base: state, problems: [] }),
+        () => openDraft(env, { ...draft, later: toLocalInput(next, zoneOf(draft.later ?? "")), replaces, base: state, problems: [] }),
       ],
     isStopped ? ["Resume", "schedule.resume", confirm("Resume")] : hasNextRun && ["Pause", "schedule.pause", confirm("Pause")],
     [status === "active" && !cron ? "End now" : "Cancel", "schedule.drop", confirm("Delete")],

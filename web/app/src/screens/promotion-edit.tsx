@@ -1,7 +1,6 @@
 // The dialog that edits a promotion of everything, or of the keys that match patterns.
 import { signal } from "@preact/signals";
 import type { CreatePromotionRequestJson, PromotionJson } from "../api/hoist/v1/promotion_pb";
-import { localZone } from "../local-time";
 import { openDialog, toast } from "../parts/dialog";
 import { ListField, TextField } from "../parts/fields";
 import { TimeField } from "../parts/time-field";
@@ -63,7 +62,7 @@ export function editPromotion(edited: PromotionJson): void {
         </label>
         <TimeField
           id="promotion-start"
-          label={`Start time (optional, ${localZone()})`}
+          label="Start time (optional)"
           value={form.value.startAt}
           change={(startAt) => change({ startAt })}
         />

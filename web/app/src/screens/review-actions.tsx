@@ -7,7 +7,7 @@ import type { ChangeJson } from "../api/hoist/v1/change_pb";
 import type { PromotionJson } from "../api/hoist/v1/promotion_pb";
 import { counted } from "../format";
 import { dismissFromInbox, isMine, isReturnedPromotion, policyOf } from "../inbox";
-import { formatInstant, fromLocalInput, localZone, toLocalInput } from "../local-time";
+import { formatInstant, fromLocalInput, zoneOf, toLocalInput } from "../local-time";
 import { ActionBar } from "../parts/action-bar";
 import { actorName, Fact, When } from "../parts/basics";
 import { errorText, onDemand, openDialog, toast } from "../parts/dialog";
@@ -83,7 +83,7 @@ function confirmSchedule(change: ChangeJson, done: () => void): void {
       (change.startAt && change.requiredApprovals ? ` A time before ${formatInstant(change.startAt)} needs new approvals.` : ""),
     more: () => (
       <div class="field">
-        <label for="apply-at">Apply at ({localZone()})</label>
+        <label for="apply-at">Apply at</label>
         <DateTimeInput id="apply-at" focus value={time.value} change={(typed) => (time.value = typed)} />
       </div>
     ),
@@ -92,12 +92,12 @@ function confirmSchedule(change: ChangeJson, done: () => void): void {
     act: async () => {
       const scheduledAt = fromLocalInput(time.value);
       if (!scheduledAt) {
-        throw new Error(`Enter a complete date and time that exists in ${localZone()}.`);
+        throw new Error(`Enter a complete date and time that exists in ${zoneOf(time.value)}.`);
       }
       if (Date.parse(scheduledAt) <= Date.now()) {
         throw new Error("Enter a time in the future.");
       }
-      const move = { id: change.id, move: "schedule", scheduledAt, timezone: localZone(), diffHash: shown.value.diffHash };
+      const move = { id: change.id, move: "schedule", scheduledAt, timezone: zoneOf(time.value), diffHash: shown.value.diffHash };
       const { change: moved } = await write("ChangeService/Move", move);
       toast.value = {
         text: `${moved?.status === "PENDING" ? "Proposed" : "Scheduled"} for ${formatInstant(scheduledAt)}: ${change.title}`,

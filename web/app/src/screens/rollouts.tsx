@@ -2,6 +2,7 @@
 import { api } from "../api";
 import type { RolloutJson } from "../api/hoist/v1/rollout_pb";
 import { screen } from "../address";
+import { proposedRollout } from "../change-forms";
 import { counted } from "../format";
 import { isOpenRollback } from "../inbox";
 import { useLoaded } from "../loaded";
@@ -11,6 +12,7 @@ import { Estimate } from "../parts/estimate";
 import { ErrorMessage } from "../parts/fields";
 import { Ladder, Thumbnail } from "../parts/ladder";
 import { usePaged } from "../parts/paged";
+import { allPlannedChanges, PlannedList } from "../parts/planned";
 import { ScreenTabs } from "../parts/screen-tabs";
 import { usePolled } from "../polled";
 import {
@@ -25,7 +27,7 @@ import {
   undecidedRollbacks,
 } from "../rollout-steps";
 import { candidateLabel, overallHealth, rolloutStatus } from "../rollout-text";
-import { currentEnv, flags } from "../store";
+import { currentEnv, flags, reviews } from "../store";
 import { GuardedChanges } from "./guards";
 import { HealthLabel } from "./health";
 import { cannotApprove, DismissRollback, mainMoves, MoveButton, moves } from "./rollout-actions";
@@ -153,9 +155,19 @@ function Finished({ rollouts }: { rollouts: RolloutJson[] }) {
   );
 }
 
+/** useScheduled returns the planned requests that start a rollout. Only the details of a request show that. */
+function useScheduled(env: string) {
+  const plans = allPlannedChanges(env).filter((plan) => plan.review && plan.flags.length > 0);
+  const versions = reviews.value.flatMap((c) => (plans.some((plan) => plan.review === c.id) ? `${c.id} ${c.revision}` : []));
+  const load = () => Promise.all(plans.map(async ({ review: id }) => (await api.read("ChangeService/Get", { id })).change ?? {}));
+  const { data: requests = [], error } = useLoaded(load, env, versions.join());
+  return { scheduled: plans.filter((plan) => requests.some((c) => c.id === plan.review && proposedRollout(c))), error };
+}
+
 export function Rollouts() {
   const env = currentEnv();
   const { known: all, error } = usePolled(async () => (await api.read("RolloutService/List", { environment: env })).rollouts ?? [], env);
+  const { scheduled, error: scheduledError } = useScheduled(env);
   const attention = all ? [...all.filter(isStuck), ...undecidedRollbacks(all, Date.now()).filter(isOpenRollback)] : [];
   const rest = all?.filter((r) => !attention.includes(r)) ?? [];
   const [running, finished] = [
@@ -187,7 +199,7 @@ export function Rollouts() {
         <Case key={r.id} rollout={r} />
       ))}
       <div class="stack wide rollout-lists">
-        {all?.length === 0 && (
+        {all?.length === 0 && scheduled.length === 0 && (
           <div class="empty">
             <h2>No rollouts in {env}</h2>
             <p class="muted">A rollout releases a variant in steps, and rolls back automatically if its metrics fail.</p>
@@ -215,6 +227,13 @@ export function Rollouts() {
                 ))}
               </tbody>
             </table>
+          </section>
+        )}
+        <ErrorMessage text={scheduledError && `Could not load the scheduled rollouts: ${scheduledError}`} />
+        {scheduled.length > 0 && (
+          <section class="stack" aria-labelledby="scheduled">
+            <h2 id="scheduled">Scheduled</h2>
+            <PlannedList changes={scheduled} />
           </section>
         )}
         <GuardedChanges env={env} />

@@ -2,7 +2,7 @@
 import { signal } from "@preact/signals";
 import { api } from "../api";
 import type { ScheduleJson } from "../api/hoist/v1/schedule_pb";
-import { formatInstant, localZone, toLocalInput } from "../local-time";
+import { formatInstant, toLocalInput } from "../local-time";
 import { DateTimeInput } from "../parts/date-time";
 import { openDialog } from "../parts/dialog";
 import { shownSchedules } from "../shown-objects";
@@ -37,7 +37,7 @@ export async function editScheduleEnd(environment: string, [first = {}]: Schedul
     wide: true,
     more: () => (
       <div class="field">
-        <label for="schedule-end">Ends at ({localZone()})</label>
+        <label for="schedule-end">Ends at</label>
         <DateTimeInput id="schedule-end" value={typed.value} change={(time) => (typed.value = time)} />
       </div>
     ),

@@ -1,6 +1,6 @@
 // The field and the dialog that set the end dates of a segment's keys.
 import type { SegmentJson } from "../api/hoist/v1/segment_pb";
-import { localZone, toLocalInput } from "../local-time";
+import { toLocalInput } from "../local-time";
 import { withEnds } from "../member-edit";
 import { formState } from "../parts/choices";
 import { DateTimeInput } from "../parts/date-time";
@@ -19,7 +19,7 @@ export function EndField({ end, change }: { end: string | undefined; change: (en
       </label>
       {end !== undefined && (
         <div class="field">
-          <label for="key-end">Ends at ({localZone()})</label>
+          <label for="key-end">Ends at</label>
           <DateTimeInput id="key-end" value={end} change={change} />
         </div>
       )}

@@ -3,10 +3,11 @@ import { api } from "../api";
 import type { MetricJson } from "../api/hoist/v1/experiment_pb";
 import type { RolloutProbeJson } from "../api/hoist/v1/rollout_pb";
 import type { TemplateJson } from "../api/hoist/v1/template_pb";
+import { thawOf } from "../freezes";
 import { policyOf } from "../inbox";
 import { planFor, type PlanForm, type Target } from "../plan";
 import { isSameOutcome, outcomeMetricOf, type PlanMetric } from "../plan-metric";
-import { launchesNeedApproval, write } from "../write";
+import { launchesNeedApproval, write, writeAt } from "../write";
 import { type KnownMetric, loadKnownMetrics } from "./known-metrics";
 
 /** Catalog is what a plan in an environment can refer to. */
@@ -69,7 +70,9 @@ export function tryMetric(
     target,
   );
   const request = { environment, plan, enable, supersede: true, write: { dryRun: true } };
-  return write("RolloutService/Start", request, { title: "Validation", always: asRequest });
+  const thaw = thawOf(environment, target.flag);
+  const startAt = Number.isFinite(thaw) && thaw > Date.now() ? new Date(thaw + 60_000).toISOString() : undefined; // a freeze rejects an earlier start
+  return writeAt(startAt, "RolloutService/Start", request, { title: "Validation", always: asRequest });
 }
 
 export interface QueryRunner {

@@ -2,11 +2,13 @@
 import { useRef } from "preact/hooks";
 import { ApiError } from "../api";
 import type { RolloutOverviewJson, StartRolloutRequestJson, StartRolloutResponseJson } from "../api/hoist/v1/rollout_pb";
+import type { EditedRequest } from "../draft";
 import { listNames } from "../format";
+import { thawOf } from "../freezes";
 import { Fact } from "../parts/basics";
 import type { Target } from "../plan";
 import { asSentence, describeFailure, warningsOf } from "../problems";
-import { dryRun, type Written } from "../write";
+import { writeAt, type Written } from "../write";
 import { type Preview, usePreview } from "./effect";
 import { InlineCode } from "./rollout-summary";
 import { tryMetric } from "./start-data";
@@ -17,9 +19,11 @@ interface StartPreview {
   splitError?: string;
 }
 
-async function previewStart(request: StartRolloutRequestJson): Promise<StartPreview> {
+async function previewStart(request: StartRolloutRequestJson, startAt?: string, edited?: EditedRequest): Promise<StartPreview> {
+  // As a separate write, the rollout would compete with the planned one that it replaces.
+  const proposal = edited?.startAt && edited.whole ? { replaces: edited.id, whole: true } : "Dry run";
   try {
-    return { response: await dryRun("RolloutService/Start", request) };
+    return { response: await writeAt(startAt, "RolloutService/Start", { ...request, write: { dryRun: true } }, proposal) };
   } catch (e) {
     const cause = e instanceof ApiError && e.problems.find((p) => p.code === "rollout.split")?.message;
     if (!cause) {
@@ -29,20 +33,24 @@ async function previewStart(request: StartRolloutRequestJson): Promise<StartPrev
   }
 }
 
-/** useStartPreview repeats the dry run whenever the request or the flag's revision changes. An incomplete form has no request. */
-export const useStartPreview = (request: StartRolloutRequestJson | undefined, revision?: string): Preview<StartPreview> =>
-  usePreview(async () => (request ? previewStart(request) : {}), [JSON.stringify(request), revision]);
+/** useStartPreview repeats the dry run whenever the request, its time or the flag changes. An incomplete form has no request. */
+export const useStartPreview = (
+  request: StartRolloutRequestJson | undefined,
+  revision?: string,
+  startAt?: string,
+  edited?: EditedRequest,
+): Preview<StartPreview> =>
+  usePreview(async () => (request ? previewStart(request, startAt, edited) : {}), [JSON.stringify(request), revision, startAt]);
 
 /** useApplications loads an overview for its applications. They depend only on the flag, so the first valid target is enough. */
 export function useApplications(env: string, target: Target | undefined, enable: boolean): Preview<RolloutOverviewJson> {
   const overview = useRef<RolloutOverviewJson | undefined>(undefined);
   const { error, pending } = usePreview(async () => {
     if (target && !overview.current) {
-      // Unlike a direct start, a change request is also valid during a freeze.
       const options = { enable, asRequest: true };
       overview.current = (await tryMetric(env, target, { name: "requests", requests: {} }, options)).overview;
     }
-  }, [JSON.stringify(target), enable]);
+  }, [JSON.stringify(target), enable, thawOf(env, target?.flag)]);
   return overview.current ? { data: overview.current, pending: false } : { error, pending };
 }
 

@@ -12,8 +12,9 @@ import { proposedRollout } from "../change-forms";
 import { decodeRecord } from "../diff";
 import { withTitle } from "../draft";
 import { counted } from "../format";
+import { freezesOf, thawOf } from "../freezes";
 import { useLoaded } from "../loaded";
-import { toLocalInput } from "../local-time";
+import { toLocalInput, formatInstant, fromLocalInput } from "../local-time";
 import { ActionButton } from "../parts/act";
 import { Estimate } from "../parts/estimate";
 import { Fact, Variant } from "../parts/basics";
@@ -39,6 +40,7 @@ import {
   stepsOf,
   type Target,
 } from "../plan";
+import { futureInstant } from "../parts/when-field";
 import { isQuery, metricFormOf, metricsOf } from "../plan-metric";
 import { plannedTimes, stagesOf, supersededWeight, withMinWeight } from "../rollout-steps";
 import { percent, shares, valueText } from "../served";
@@ -46,7 +48,7 @@ import { currentEnv, environment, flags, rolloutsOf } from "../store";
 import { parsePercent, parseValue } from "../values";
 import { isProtected, launchesNeedApproval } from "../write";
 import { PreviewedEffect } from "./effect";
-import { Frozen, useFreezes } from "./freeze";
+import { Frozen } from "./freeze";
 import { JsonField } from "./json-field";
 import { pageErrors } from "./known-metrics";
 import { moveEffectOf } from "./move-effect";
@@ -209,6 +211,15 @@ const selection = (template: TemplateJson) => ({
   args: analysisOf(planFormOf(template).base.plan).args ?? {},
 });
 
+/** describeFreeze explains why a start is blocked. thaw is the end of the last freeze, or Infinity. */
+function describeFreeze(thaw: number, later: string | undefined): string {
+  if (!Number.isFinite(thaw)) {
+    return "No rollout can be started or planned during a freeze that has no end.";
+  }
+  const remedy = later === undefined ? "Select “Later”." : `Choose a time after ${formatInstant(new Date(thaw).toISOString())}.`;
+  return `No rollout starts during a freeze. ${remedy}`;
+}
+
 /** inputOf returns the state of the form for the rollout of a change request. */
 function inputOf(change: ChangeJson): Input {
   const { after, steps } = proposedRollout(change)?.item ?? {};
@@ -301,7 +312,7 @@ function StartForm({ state, catalog, change, live }: StartFormProps) {
   const [supersede, setSupersede] = useState(false);
   const [later, setLater] = draft.field("later");
   const [attempted, setAttempted] = useState(false);
-  const freezes = useFreezes(env).filter((f) => !f.flag || f.flag === target.flag);
+  const freezes = freezesOf(env).filter((f) => !f.flag || f.flag === target.flag);
   const policy = environment.value?.policy;
   const form = chosen?.form ?? custom;
   const running = rolloutsOf(env, target.flag).find((r) => (r.seat || "default") === target.controls);
@@ -311,7 +322,7 @@ function StartForm({ state, catalog, change, live }: StartFormProps) {
     supersede && running ? "Only Abort lowers the percentage of a running rollout." : "To lower the percentage, edit the flag.";
   const passedStep = chosen ? undefined : findPassedStep(form, minWeight, remedy);
   const hasLowerSteps = stepsOf(form).some((s) => s.kind === "setWeight" && Number(s.weight ?? 0) < minWeight);
-  const start = later ? Date.parse(later) || undefined : Date.now();
+  const start = later ? Date.parse(fromLocalInput(later) ?? "") || undefined : Date.now();
   const allAt = planError(form) ? undefined : plannedTimes(steps, start)[stagesOf(steps).at(-1)?.first ?? 0];
   const watched = chosen?.template.metrics ?? [
     ...new Set([
@@ -324,7 +335,7 @@ function StartForm({ state, catalog, change, live }: StartFormProps) {
     chosen &&
     JSON.stringify([form.by.trim(), chosen.args]) === JSON.stringify([form.base.plan.target?.by ?? "", selection(chosen.template).args]);
   const rules = state.flag?.rules?.length ?? 0;
-  const thaw = freezes.every((f) => f.until) ? Math.max(...freezes.map((f) => Date.parse(f.until ?? ""))) : Infinity;
+  const thaw = thawOf(env, target.flag);
   const isTimed = watched.length === 0 && !planError(form) && !applications.pending;
   const proposes =
     ((enable || isTimed) && isProtected(env)) ||
@@ -339,7 +350,7 @@ function StartForm({ state, catalog, change, live }: StartFormProps) {
       `The template ${chosen.template.key} was changed or deleted after you chose it. Choose the steps again.`,
     chosen ? "" : planError(form) || passedStep?.text,
     running && !supersede && "Another rollout controls this audience. Supersede it, or abort it first.",
-    freezes.length > 0 && later === undefined && !proposes && !edited && "No rollout starts during a freeze. Select “Later”.",
+    (start ?? Infinity) < thaw && describeFreeze(thaw, later),
     applications.pending && checking,
   ];
   const finishedPlan = async () => planOf(await createOutcomeMetrics(env, custom));
@@ -355,6 +366,8 @@ function StartForm({ state, catalog, change, live }: StartFormProps) {
   const preview = useStartPreview(
     isComplete ? requestFor({ ...custom, metrics: custom.metrics.filter((m) => !omitted.includes(m)) }) : undefined,
     state.revision,
+    futureInstant(later ?? ""),
+    edited,
   );
   const { response, splitError } = (isComplete && preview.data) || {};
   const previewBlocker = splitError

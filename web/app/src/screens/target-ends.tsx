@@ -1,6 +1,6 @@
 // The end dates of individual targets. They are part of the definition, so that one write and one approval cover a target and its end.
 import type { FlagEditor } from "../flag-editor";
-import { formatInstant, localZone, toLocalInput } from "../local-time";
+import { formatInstant, toLocalInput } from "../local-time";
 import { Icon } from "../parts/basics";
 import { formState, SelectField } from "../parts/choices";
 import { openDialog } from "../parts/dialog";
@@ -30,7 +30,7 @@ export function editEnd(editor: FlagEditor, keys: string[], initial: string): vo
           change={(target) => form.set({ target })}
         />
         <div class="field">
-          <label for="end-time">Ends at ({localZone()})</label>
+          <label for="end-time">Ends at</label>
           <DateTimeInput id="end-time" focus value={form.value.time} change={(time) => form.set({ time })} />
         </div>
       </>

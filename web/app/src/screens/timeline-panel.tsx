@@ -61,7 +61,7 @@ function TimelineEntry({ editor, entry, isComplete }: { editor: FlagEditor; entr
             · <Cause of={result} />
           </>
         )}
-        {plan && (plan.notice || (plan.obstacle && !(result && plan.review))) && <Outlook of={plan} />}
+        {plan && (plan.notice || plan.isFrozen || (plan.obstacle && !(result && plan.review))) && <Outlook of={plan} />}
       </p>
       {plan?.heldBy && <p class="small">It is held, because {plan.heldBy}.</p>}
       {serves && !(plan && serves.length > maxSentenceLength) && (

@@ -47,6 +47,15 @@ func (ft freezeTable) freezesAt(l *freezeList, start int64) *freezeList {
 	return &freezeList{freezes: slices.DeleteFunc(slices.Clone(l.freezes), hasEnded)}
 }
 
+// withFreezesAt tries a plan on a private draft, without the freezes that end before its start.
+func (d *draft) withFreezesAt(start int64, try func() error) error {
+	present := d.env.freezeList
+	d.env.freezeList = *d.state.freezeTable().freezesAt(&present, start)
+	err := try()
+	d.env.freezeList = present
+	return err
+}
+
 // replaces reports whether a new freeze replaces an old one. Since state version 2 the actor and the kind must match, so that a one-hour
 // freeze cannot end another operator's indefinite freeze.
 func (ft freezeTable) replaces(f, old *model.Frozen) bool {

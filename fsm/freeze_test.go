@@ -259,7 +259,9 @@ func TestFreeze_AllowsPlansThatStartAfterIt(t *testing.T) {
 	n.mustApply(fsm.Unfreeze{Scope: dev, Of: model.OfTenant})
 	n.mustApply(schedule)
 	id := n.openChangeAsUser("ann", dev, request)
-	require.NotNil(t, n.devEnv().Frozen())
+	after, err := n.store.State().AfterChange(n.devEnv(), id)
+	require.NoError(t, err)
+	require.NotNil(t, after.Frozen())
 	n.runDueChangeAt(at, id, fsm.ChangeApplied)
 	require.Len(t, n.devEnv().LiveRollouts(), 1)
 }

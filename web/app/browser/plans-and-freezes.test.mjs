@@ -47,7 +47,11 @@ test("start form: a scheduled rollout does not compete with its own edit", async
   await hoist.call("RolloutService/Start", { plan, write: { startAt: "2040-07-02T13:00:00Z" } });
   const page = await open("flag=chat");
   await button(page.getByRole("region", { name: "Timeline" }), "Edit").click();
-  await page.locator('.start-form .previewed[aria-busy="false"] .effect').waitFor();
+  await page
+    .locator('.start-form .previewed[aria-busy="false"]')
+    .getByText(/2 July 2040/)
+    .first()
+    .waitFor();
   assert.doesNotMatch(await page.locator("main").innerText(), /will not run|will fail/);
 });
 

@@ -1,7 +1,7 @@
 // Freezing and unfreezing environments. A freeze holds rollouts and schedules, but kills and aborts still work.
 import { api } from "../api";
 import type { FreezeJson } from "../api/hoist/v1/rollout_pb";
-import { listNames } from "../format";
+import { counted, listNames } from "../format";
 import { freezeChanges } from "../freezes";
 import { ActionButton } from "../parts/act";
 import { Icon, actorName, When } from "../parts/basics";
@@ -101,14 +101,17 @@ export function unfreeze(env: string, freezes: FreezeJson[], { of, flag }: Exten
   });
   openDialog({
     title: `Unfreeze ${freezeSubject(env, { of, flag })}?`,
+    get text() {
+      const { length } = shown.value.overdue;
+      return length > 0
+        ? `This releases ${counted(length, "overdue change")} in ${env} at once.`
+        : `No planned change in ${env} is overdue.`;
+    },
     more: () => {
       const { ended, overdue, running } = shown.value;
       return (
         <>
           <Frozen env={env} freezes={ended} />
-          <p>
-            {overdue.length > 0 ? <b>These overdue changes take effect in {env} at once:</b> : `No planned change in ${env} is overdue.`}
-          </p>
           <PlannedList changes={overdue} withOutlook={false} withFlags />
           {running.length > 0 && <p>These rollouts continue from their current step: {listNames(running)}.</p>}
           {(of === "tenant" || of === "cluster") && <p>Overdue changes in the other environments take effect too. They are not listed.</p>}

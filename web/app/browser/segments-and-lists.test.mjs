@@ -252,6 +252,9 @@ testInEachMode(
     assert.equal(await page.locator(":focus").innerText(), "invoices");
     await page.getByLabel("Select all 3").check();
     await page.getByLabel("Filter by tag").selectOption("billing");
+    await page.getByText("3 selected, 1 hidden by the filter").waitFor();
+    await button(page, "Clear").click();
+    await page.getByLabel("Select all 2").check();
     await page.getByText("2 selected").waitFor();
     await assertAccessible(page);
 

@@ -108,7 +108,7 @@ export function contextOf(
           context,
           pathOf(name),
           name === "targetingKey"
-            ? text
+            ? text.trim() // a pasted key often ends with a space
             : coerceAttribute(
                 text,
                 clauses.find((c) => c.attribute === name && c.operator),

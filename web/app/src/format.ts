@@ -26,3 +26,9 @@ export function listNames(names: string[]): string {
   const shown = names.length > 3 ? [...names.slice(0, 2), `${(names.length - 2).toLocaleString("en")} more`] : names;
   return [shown.slice(0, -1).join(", "), shown.at(-1)].filter(Boolean).join(" and ");
 }
+
+/** abbreviated shortens a key or a value for a list, which must not grow with it. */
+export function abbreviated(text: string, maxLength = 80): string {
+  const characters = [...text];
+  return characters.length > maxLength ? `${characters.slice(0, maxLength - 1).join("")}…` : text;
+}

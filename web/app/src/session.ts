@@ -1,5 +1,6 @@
 // Sign-in and sign-out. The session is an HttpOnly cookie, so it survives a reload and scripts cannot read it.
 import { ApiError, maxServerAttempts, token, fetchJson } from "./api";
+import { capitalized } from "./format";
 
 /**
  * keepsCookies reports whether the browser accepts a cookie like the session cookie. Browsers reject it on plain HTTP, some even on
@@ -42,7 +43,9 @@ export async function signIn(credential: string, attempt = 1): Promise<void> {
     return signIn(credential, attempt + 1);
   }
   if (status === 401 || status === 403) {
-    throw new ApiError(body.detail ?? "The server rejected this token.");
+    const isMalformed = body.code === "AUTH_MALFORMED";
+    const cause = isMalformed ? "This is not a complete hoist token. A token begins with hst_." : body.detail?.replace(/^read token: /, "");
+    throw new ApiError(cause ? capitalized(cause) : "The server rejected this token.");
   }
   token.value = status === 200 ? (body.token ?? "") : credential;
 }

@@ -64,8 +64,7 @@ function DuringKill({ env, keys }: { env: string; keys: string[] }) {
 
 /** describeFailedKill begins with the outcome. It states "Not killed" only if the servers have rejected every attempt. */
 function describeFailedKill(e: unknown): string {
-  const lacksQuorum = e instanceof ApiError && e.code === "NO_QUORUM";
-  const cause = lacksQuorum ? "Too few servers are running, or this server cannot reach them." : asSentence(causeText(e));
+  const cause = asSentence(causeText(e));
   return e instanceof ApiError && !e.mayHaveApplied ? `Not killed. ${cause}` : `Possibly not killed. ${cause} It is safe to kill again.`;
 }
 

@@ -104,6 +104,9 @@ export function causeText(e: unknown): string {
   if (!(e instanceof ApiError)) {
     return e instanceof Error ? e.message : String(e);
   }
+  if (e.code === "NO_QUORUM") {
+    return "Too few servers are running, or this server cannot reach them.";
+  }
   const problems = e.problems.map(describeProblem).join("; "); // more specific than the message
   const { kind, key } = objectOf(e.detail);
   const cause = key && e.detail?.message && `${kind.charAt(0).toUpperCase()}${kind.slice(1)} "${key}": ${e.detail.message}`;

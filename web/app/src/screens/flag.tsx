@@ -4,10 +4,11 @@ import type { FlagStateJson } from "../api/hoist/v1/flag_pb";
 import { href, query, screen } from "../address";
 import { draftOf, saveSubject } from "../draft";
 import { editorOf } from "../flag-editor";
-import { formatDay } from "../local-time";
+import { useLoaded } from "../loaded";
+import { formatDay, formatInstant } from "../local-time";
 import { ActionButton } from "../parts/act";
 import { ActionMenu } from "../parts/action-bar";
-import { Avatar, Icon, ShownFlag } from "../parts/basics";
+import { Avatar, Icon, ShownFlag, actorName } from "../parts/basics";
 import { onDemand } from "../parts/dialog";
 import { Skeleton } from "../parts/skeleton";
 import { StatusLabel } from "../parts/status-label";
@@ -16,6 +17,7 @@ import { hasFlagActions, isReadOnly } from "../permissions";
 import { sourcesOf, targetsOf } from "../promotion-paths";
 import { currentEnv, environments, flags } from "../store";
 import { kill, UnkillButton } from "../switch";
+import { loadEvents } from "../versions";
 import { FlagSettings } from "./flag-settings";
 import { EnvironmentSummaries, Overrides, PendingChanges, Releases } from "./flag-status";
 import { FlagGuards } from "./guards";
@@ -174,6 +176,17 @@ function About({ env, state }: Props) {
   );
 }
 
+/** Deletion names who deleted a missing flag. It is empty if the flag never existed, or if the audit log cannot be read. */
+function Deletion({ env, flag }: { env: string; flag: string }) {
+  const [event] =
+    useLoaded(() => loadEvents({ environment: env, target: `flag/${flag}`, verb: "flag.delete" }, 1), `${env} ${flag}`).data ?? [];
+  return event ? (
+    <p>
+      It was deleted by {actorName(event.actor)} on {formatInstant(event.at ?? "")}.
+    </p>
+  ) : null;
+}
+
 function FlagNotFound({ env, flag }: { env: string; flag: string }) {
   const elsewhere = environments.value.filter((e) => flags.value.get(e.key ?? "")?.has(flag));
   const source = sourcesOf(environments.value, env).find((key) => elsewhere.some((e) => e.key === key));
@@ -186,6 +199,7 @@ function FlagNotFound({ env, flag }: { env: string; flag: string }) {
       <h1>
         Flag {flag} not found in {env}
       </h1>
+      <Deletion env={env} flag={flag} />
       <PendingChanges env={env} flag={flag} />
       {elsewhere.length > 0 ? (
         <p class="inline muted">

@@ -130,14 +130,28 @@ function Picker({ name, options, isUsed }: { name: "tag" | "owner"; options: [st
   );
 }
 
-function BulkActions({ env, keys, archived, clear }: { env: string; keys: string[]; archived: boolean; clear: () => void }) {
+function BulkActions({
+  env,
+  keys,
+  hidden,
+  archived,
+  clear,
+}: {
+  env: string;
+  keys: string[];
+  hidden: number;
+  archived: boolean;
+  clear: () => void;
+}) {
   const bulk = () => import("./flag-bulk");
   const states = flags.value.get(env);
   const killable = keys.filter((key) => isKillable(states?.get(key)?.flag));
   const killed = keys.filter((key) => states?.get(key)?.killed);
   return (
     <div class="bulk-actions" role="group" aria-label="Selected flags">
-      <b role="status">{keys.length.toLocaleString("en")} selected</b>
+      <b role="status">
+        {keys.length.toLocaleString("en")} selected{hidden > 0 && `, ${hidden.toLocaleString("en")} hidden by the filter`}
+      </b>
       {killable.length > 0 && (
         <ActionButton
           verb="flag.kill"
@@ -262,7 +276,7 @@ export function Flags() {
     };
   }, [view, text, tag, owner, sort, mentioning]);
 
-  // A selection belongs to one environment, and actions apply only to the selected flags that pass the filters.
+  // A selection belongs to one environment, and outlasts the filters, so that flags can be collected one search at a time.
   const [selection, setSelection] = useState({ env, keys: new Set<string>() });
   const selected = selection.env === env ? selection.keys : new Set<string>();
   const select = (changed: string[], on: boolean) => {
@@ -270,7 +284,8 @@ export function Flags() {
     changed.forEach((key) => (on ? next.add(key) : next.delete(key)));
     setSelection({ env, keys: next });
   };
-  const picked = keys.filter((key) => selected.has(key));
+  const visible = keys.filter((key) => selected.has(key));
+  const picked = [...new Set([...visible, ...(view?.rows ?? []).flatMap(({ key }) => (selected.has(key) ? key : []))])];
   const loading = !view?.rows || (keys.length === 0 && ((text && mentions.pending) || names.some((name) => !flags.value.has(name))));
   const openOnlyMatch = (e: Event) => {
     e.preventDefault();
@@ -367,7 +382,13 @@ export function Flags() {
           </p>
         )}
         {picked.length > 0 && (
-          <BulkActions env={env} keys={picked} archived={view?.name === "archived"} clear={() => setSelection({ env, keys: new Set() })} />
+          <BulkActions
+            env={env}
+            keys={picked}
+            hidden={picked.length - visible.length}
+            archived={view?.name === "archived"}
+            clear={() => setSelection({ env, keys: new Set() })}
+          />
         )}
         {view?.name === "stale" && stale.error && <LoadState of={stale} what="stale flags" />}
         {view?.name === "stale" &&

@@ -2,7 +2,7 @@
 import { computed, signal } from "@preact/signals";
 import { useMemo } from "preact/hooks";
 import type { SegmentJson } from "../api/hoist/v1/segment_pb";
-import { counted } from "../format";
+import { counted, abbreviated } from "../format";
 import { decodeFile, defaultLayout, extractKeys, headerRows, type KeyReport, type Layout, parseTable, type Table } from "../key-file";
 import { tableRows } from "../lines";
 import { editMembers, listNames, type MemberAction, type MemberEdit, type MemberList, otherList, withEnds } from "../member-edit";
@@ -22,7 +22,11 @@ const delimiters: [string, string][] = [
 
 const actions: Record<MemberAction, string> = { add: "Add keys", remove: "Remove keys", replace: "Replace all keys" };
 
-const listed = (items: (string | number)[]) => `${items.slice(0, 3).join(", ")}${items.length > 3 ? ", …" : ""}`;
+const listed = (items: (string | number)[]) =>
+  `${items
+    .slice(0, 3)
+    .map((item) => abbreviated(String(item)))
+    .join(", ")}${items.length > 3 ? ", …" : ""}`;
 
 const rowNumbers = (rows: number[]) => `${rows.length === 1 ? "row" : "rows"} ${listed(rows)}`;
 
@@ -253,6 +257,16 @@ export function editKeys(opened: SegmentJson, fromFile: boolean, editDraft: Edit
             value={source.text.value ?? ""}
             change={(text) => (source.text.value = text)}
           />
+        )}
+        {!fromFile && source.text.value?.includes(",") && (
+          <p class="note">
+            <span>
+              A line with commas is one key.{" "}
+              <button class="link" type="button" onClick={() => (source.text.value = source.text.value?.replace(/[ \t]*,\s*/g, "\n"))}>
+                Split at commas
+              </button>
+            </span>
+          </p>
         )}
         {fromFile && source.table.value && source.table.value.rows.length > 0 && <FileLayout source={source} table={source.table.value} />}
         <div class="field-row">

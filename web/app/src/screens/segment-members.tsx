@@ -71,7 +71,7 @@ export function Members({ env, segment, saved, remove, editEnd }: Props) {
   }, [unsaved, term]);
   const total = matching.length;
   if (!include?.length && !exclude?.length) {
-    return <p class="muted">No keys yet.{!isReadOnly(env) && " Add users or customers by their key, or match them with a rule."}</p>;
+    return <p class="muted">No keys yet.{!isReadOnly(env) && " Add keys, or match users with a rule."}</p>;
   }
   const lastPage = Math.max(0, Math.ceil(total / pageSize) - 1);
   const current = Math.min(page, lastPage);

@@ -5,6 +5,7 @@ import type { FlagJson, FlagStateJson } from "../api/hoist/v1/flag_pb";
 import { query, screen, setParameter } from "../address";
 import { describeReason } from "../context";
 import { matcher, type Row, rowOf } from "../flag-rows";
+import { abbreviated } from "../format";
 import { Icon, Variant } from "../parts/basics";
 import { usePaged } from "../parts/paged";
 import { isFeature, valueText } from "../served";
@@ -90,7 +91,7 @@ export function ResultsByFlag({ evaluations, states, missingNames, user }: Props
                   <a href={screen({ flag: key })}>{key}</a>
                 </th>
                 <td>
-                  <Variant name={flag.kind === "config" ? valueText(evaluation.value) || '""' : evaluation.variant} />
+                  <Variant name={flag.kind === "config" ? abbreviated(valueText(evaluation.value)) || '""' : evaluation.variant} />
                   {missing && ` without ${missing}`}
                 </td>
                 <td class="muted">{describeReason(evaluation, flag, user)}</td>

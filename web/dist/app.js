@@ -1,1 +1,1 @@
-import"./chunk-QZDF4TDV.js";
+import"./chunk-K72ICU72.js";

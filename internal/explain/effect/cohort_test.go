@@ -67,10 +67,10 @@ func TestDescribe_GivesDirectionAndSize(t *testing.T) {
 			putSegmentWithRule("qa", companies(`"acme"`)), usesQA, putSegmentWithRule("qa", companies(`"acme","initech"`))},
 		"Users whose `company` is `globex` get `off` instead of `on`.": {
 			putSegmentWithRule("qa", companies(`"acme","globex"`)), usesQA, putSegmentWithRule("qa", companies(`"acme"`))},
-		"`u2` gets `on` instead of `off`.": {
+		"The user whose `targetingKey` is `u2` gets `on` instead of `off`.": {
 			putSegmentCommand(`{"key":"qa","include":["u1"]}`), putWithRule("f", segmentsJSON(`"qa"`)), dependent,
 			fsm.EditMembers{Scope: dev, Key: "qa", Add: []string{"u2"}}},
-		"`u3` gets `off`.": {
+		"The user whose `targetingKey` is `u3` gets `off`.": {
 			putSegmentWithRule("qa", pro), usesQA, putSegmentCommand(`{"key":"qa","exclude":["u3"],"rules":[{"if":[` + pro + `]}]}`)},
 		"Users whose `plan` is `pro` and `country` is not `de` get `off` instead of `on`.": {putWithRule("g", pro), putWithRule("g", pro, german)},
 		"Users whose `plan` is `pro` and `country` is not `de` get `on` instead of `off`.": {putWithRule("g", pro, german), putWithRule("g", pro)},
@@ -107,7 +107,7 @@ func TestDescribe_BeginsWithLargestChange(t *testing.T) {
 		putWithRule("a", clauseJSON("targetingKey", "in", `"u1"`)), putWithRule("b", shareJSON("5")), putWithRule("c", shareJSON("60")),
 	}}
 	require.Equal(t, "Flag `c`: 60 % of users get `on` instead of `off`.\nFlag `b`: 5 % of users get `on` instead of `off`.\n"+
-		"Flag `a`: `u1` gets `on` instead of `off`.", n.applyAndDescribe(write).Summary)
+		"Flag `a`: The user whose `targetingKey` is `u1` gets `on` instead of `off`.", n.applyAndDescribe(write).Summary)
 
 	e := n.applyAndDescribe(putBooleanFlagsBatch("k l", disabledServingOn, putBooleanCommand("z", enabledServingOn)))
 	require.True(t, strings.HasPrefix(e.Summary, "Flag `z`: New flag: everyone gets `on`.\n"), e.Summary)

@@ -134,12 +134,12 @@ func TestDescribe_EditedListOfClauses(t *testing.T) {
 			putFMatching(shareJSON("25"), shareByPlanJSON("50"))),
 		newCase(
 			"the sample of one listed user grows",
-			"`u0` gets `on` instead of `off` if `plan` is `pro` and they join the sample as it grows from 10 % to 50 %.",
+			"The user whose `targetingKey` is `u0` gets `on` instead of `off` if `plan` is `pro` and they join the sample as it grows from 10 % to 50 %.",
 			putFMatching(keysJSON("u0"), isPro, shareByPlanJSON("10")),
 			putFMatching(keysJSON("u0"), isPro, shareByPlanJSON("50")),
 		),
 		newCase("keys are added beside a sample",
-			"`u1` and `u2` get `on` instead of `off` if in a sample of 99.999 % and `plan` is `pro`.",
+			"Users whose `targetingKey` is `u1` or `u2` get `on` instead of `off` if in a sample of 99.999 % and `plan` is `pro`.",
 			putFMatching(keysJSON("u0"), shareJSON("99.999"), isPro), putFMatching(keysJSON("u0 u1 u2"), shareJSON("99.999"), isPro)),
 		newCase(
 			"a segment changes inside a nested clause",
@@ -153,7 +153,7 @@ func TestDescribe_EditedListOfClauses(t *testing.T) {
 			putFMatching(isPro, clauseJSON("age", "modulo", "10,0")), putFMatching(clauseJSON("age", "modulo", "10,0"), isPro)),
 		newCase(
 			"a sample of listed users by another attribute grows",
-			"`u0` and `u1` get `on` instead of `off` if they join the sample as it grows from 10 % to 50 %.",
+			"Users whose `targetingKey` is `u0` or `u1` get `on` instead of `off` if they join the sample as it grows from 10 % to 50 %.",
 			putFMatching(keysJSON("u0 u1"), shareByPlanJSON("10")),
 			putFMatching(keysJSON("u0 u1"), shareByPlanJSON("50")),
 		),
@@ -203,11 +203,11 @@ func TestDescribe_EditedSegment(t *testing.T) {
 		edit("a rule beside an exclusion", "Users whose `plan` is `pro` and who are now in segment `beta` get `on` instead of `off`.",
 			putBeta(excludeField("u0")), putBeta(excludeField("u0"), isPro)),
 		edit("an exclusion without rules", "", putBeta(includeField("u0")), putBeta(includeField("u0")+excludeField("u1"))),
-		edit("an exclusion ends", "`u0` gets `on` instead of `off` if now in segment `beta`.",
+		edit("an exclusion ends", "The user whose `targetingKey` is `u0` gets `on` instead of `off` if now in segment `beta`.",
 			putBeta(excludeField("u0"), isPro), putBeta("", isPro)),
 		edit(
 			"an excluded user is included",
-			"`u0` gets `on` instead of `off`.",
+			"The user whose `targetingKey` is `u0` gets `on` instead of `off`.",
 			putBeta(excludeField("u0"), isPro),
 			putBeta(includeField("u0"), isPro),
 		),
@@ -216,7 +216,7 @@ func TestDescribe_EditedSegment(t *testing.T) {
 			putBeta(byOrg+excludeField("globex"), isPro), putBeta(byOrg+includeField("acme"), isPro)),
 		edit("the lists are looked up by another attribute", "Users who are now in segment `beta` get `on` instead of `off`. "+
 			"Users who are no longer in segment `beta` get `off` instead of `on`.", putBeta(includeField("u0")), putBeta(byOrg+includeField("u0"))),
-		newCase("a member joins a negated segment", "`u1` gets `off` instead of `on`.",
+		newCase("a member joins a negated segment", "The user whose `targetingKey` is `u1` gets `off` instead of `on`.",
 			putBeta(includeField("u0")), putFMatching(negatedJSON(inBeta)), putBeta(includeField("u0 u1"))),
 		newCase("one of two segments gets a rule",
 			"Users whose `plan` is `pro` get `on`.", putBeta(""), qa, putFMatching(inBoth), putBeta("", isPro)),
@@ -256,7 +256,7 @@ func TestDescribe_DoesNotResolveKeysOfLongListAfterEdit(t *testing.T) {
 	checkSentences(t,
 		afterEdit("the list is replaced", "Users who are now in segment `beta` get `on` instead of `off`. "+
 			"Users who are no longer in segment `beta` get `off` instead of `on`.", putBeta(includeField(long+"u1"))),
-		afterEdit("a rule lists the added key", "`u0` gets `on`.", putF("off", members, ruleJSON("listed", "on", keysJSON("u0")))),
+		afterEdit("a rule lists the added key", "The user whose `targetingKey` is `u0` gets `on`.", putF("off", members, ruleJSON("listed", "on", keysJSON("u0")))),
 	)
 }
 

@@ -75,15 +75,15 @@ func TestDescribe_Sentences(t *testing.T) {
 		turnsOn: {
 			putBooleanCommand("f", disabledServingOn),
 			putBooleanCommand("f", rulesField(targetingKeyRule(`"acme-corp"`))+enabledServingOn)},
-		"`acme-corp` gets `on` instead of `off`.": {
+		"The user whose `targetingKey` is `acme-corp` gets `on` instead of `off`.": {
 			putBooleanCommand("f", rulesField(targetingKeyRule(`"a"`))+enabledServingOff),
 			putBooleanCommand("f", rulesField(targetingKeyRule(`"a","acme-corp"`))+enabledServingOff)},
-		"`a` and `b` get `on` instead of `off`.": {
+		"Users whose `targetingKey` is `a` or `b` get `on` instead of `off`.": {
 			putBooleanCommand("f", enabledServingOff), putBooleanCommand("f", rulesField(targetingKeyRule(`"a","b"`))+enabledServingOff)},
-		"`b` gets `off` instead of `on`.": {
+		"The user whose `targetingKey` is `b` gets `off` instead of `on`.": {
 			putBooleanCommand("f", rulesField(targetingKeyRule(`"a","b"`))+enabledServingOff),
 			putBooleanCommand("f", rulesField(targetingKeyRule(`"a"`))+enabledServingOff)},
-		"`b` gets `on` instead of `off`, unless `age` is at least `18`.": {
+		"The user whose `targetingKey` is `b` gets `on` instead of `off`, unless `age` is at least `18`.": {
 			putBooleanCommand("f", rulesField(adultsRule, targetingKeyRule(`"a"`))+enabledServingOff),
 			putBooleanCommand("f", rulesField(adultsRule, targetingKeyRule(`"a","b"`))+enabledServingOff)},
 		"95 % of users who match no rule get `on` (before: 10 %).": {
@@ -179,12 +179,12 @@ func TestDescribe_Sentences(t *testing.T) {
 			putBooleanCommand("f", enabledServingOn), putBooleanCommand("g", prerequisiteOnF+enabledServingOn),
 			putBooleanCommand("f", `"description":"text",`+enabledServingOn),
 		},
-		"`a\\u0060\\u000a<b>` gets `on` instead of `off`.": {putBooleanCommand("f", enabledServingOff),
+		"The user whose `targetingKey` is `a\\u0060\\u000a<b>` gets `on` instead of `off`.": {putBooleanCommand("f", enabledServingOff),
 			putBooleanCommand("f", rulesField(targetingKeyRule("\"a`\\n<b>\""))+enabledServingOff)},
 
-		"Flag `f`: `acme-corp` gets `on` instead of `off`.": {
+		"Flag `f`: The user whose `targetingKey` is `acme-corp` gets `on` instead of `off`.": {
 			putSegmentCommand(`{"key":"beta"}`), putBooleanCommand("f", rulesField(betaSegmentRule)+enabledServingOff), add("acme-corp")},
-		"Flag `f`: `last` gets `on` instead of `off`.": {
+		"Flag `f`: The user whose `targetingKey` is `last` gets `on` instead of `off`.": {
 			putSegmentCommand(`{"key":"beta"}`), add(many...), putBooleanCommand("f", rulesField(betaSegmentRule)+enabledServingOff),
 			add("first"), add("last")},
 		"Flag `f`: Users whose `account` is `7` get `on` instead of `off`.": {
@@ -212,7 +212,7 @@ func TestDescribe_Sentences(t *testing.T) {
 			kill, putBooleanCommand("g", prerequisiteOnF+enabledServingOn)},
 		"1 % of all users get `on` (before: 0 %). When the rollout completes: everyone gets `on` instead of `off`.": {
 			putBooleanCommand("f", enabledServingOff), startRolloutOfFCommand(`"steps":[{"setWeight":1},{"hold":"1h"}]`)},
-		"Flag `f`: Once the rollout has added ring `staff`: `b` gets `on` instead of `off`.": {
+		"Flag `f`: Once the rollout has added ring `staff`: the user whose `targetingKey` is `b` gets `on` instead of `off`.": {
 			putSegmentCommand(`{"key":"beta","include":["a"]}`), putBooleanCommand("f", enabledServingOff), rings, add("b")},
 	} {
 		n := newNode(t)

@@ -147,17 +147,17 @@ func TestDescribe_PrefersSingleRunToRecurringRunOfSameTime(t *testing.T) {
 
 func TestDescribe_LaterStagesOfRollouts(t *testing.T) {
 	off, beta, addMember := putF("off"), putBeta(includeField("u0")), fsm.EditMembers{Scope: dev, Key: "beta", Add: []string{"u1"}}
-	const ringAdded = "Once the rollout has added ring `staff`: `u1` gets `on` instead of `off`."
+	const ringAdded = "Once the rollout has added ring `staff`: the user whose `targetingKey` is `u1` gets `on` instead of `off`."
 	follower := func(fallback string) fsm.Command { return putEnabled("f", requiresField("api", "on"), fallback) }
 	checkSentences(
 		t,
 		newCase("a ring after a wait for an operator",
-			"Once the rollout has added ring `staff`: `u1` gets `on` instead of `off`.",
+			"Once the rollout has added ring `staff`: the user whose `targetingKey` is `u1` gets `on` instead of `off`.",
 			beta, off, ringRolloutOfFCommand(`{"hold":{}},{"setRing":"staff"},{"hold":"1h"}`), addMember),
 		newCase(
 			"a window during the rollout",
-			"Until 1 March, 05:00 UTC, once the rollout has added ring `staff`: `u1` gets `on` instead of `off`. "+
-				"From 5 March, 05:00 UTC: `u1` gets `on` instead of `off`.",
+			"Until 1 March, 05:00 UTC, once the rollout has added ring `staff`: the user whose `targetingKey` is `u1` gets `on` instead of `off`. "+
+				"From 5 March, 05:00 UTC: the user whose `targetingKey` is `u1` gets `on` instead of `off`.",
 			beta,
 			off,
 			putScheduleOfFCommand(model.Schedule{Action: model.ActionDisable, Start: marchInstant, End: marchDay(5)}),

@@ -116,7 +116,7 @@ func (d *difference) predicateText(c *claim, users userGroup, r Row) string {
 		return percentText(list[0].size) + " of " + choose(r.Who == everyone, "all users", users.subject()) + " get " +
 			d.resultText(list[0].result) + bucketingText(c.after) + before
 	}
-	return users.subject() + choose(r.Who == everyone || len(users.keys) == 1, " gets ", " get ") +
+	return users.sentenceSubject() + choose(r.Who == everyone || len(users.keys) == 1, " gets ", " get ") +
 		ifTrue(isSplit, "the split ") + r.After + before
 }
 

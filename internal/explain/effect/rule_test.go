@@ -22,6 +22,6 @@ func TestDescribe_NumberAsTargetingKeyMatchesNoUser(t *testing.T) {
 		newCase("nested", "", putF("off"), putFMatching(`{"operator":"any","clauses":[`+keys(`12345`)+`]}`)),
 		newCase("ordered", "", putF("off"), putFMatching(clauseJSON(targetingKey, "gt", "5"))),
 		newCase("in a segment", "", putBeta(""), putFMatching(inBeta), putBeta("", keys(`12345`))),
-		newCase("quoted", "`12345` gets `on` instead of `off`.", putFMatching(keys(`12345`)), putFMatching(keys(`"12345"`))),
+		newCase("quoted", "The user whose `targetingKey` is `12345` gets `on` instead of `off`.", putFMatching(keys(`12345`)), putFMatching(keys(`"12345"`))),
 	)
 }

@@ -50,6 +50,14 @@ func (g userGroup) subject() string {
 	return strings.TrimSpace(ifTrue(g.percentage != "", g.percentage+" of ") + "users " + joinConditions(parts))
 }
 
+// sentenceSubject is subject, but names the attribute of listed users, so that no reader takes a key for the name of a customer.
+func (g userGroup) sentenceSubject() string {
+	if g.keys == nil || g.countsKeys {
+		return g.subject()
+	}
+	return choose(len(g.keys) == 1, "the user", "users") + " whose " + quote(targetingKey) + " is " + quoteList(g.keys, "or")
+}
+
 // cell returns the users as a table names them.
 func (g userGroup) cell() string {
 	if g.keys != nil || g.percentage != "" || len(g.conditions) == 0 {

@@ -31,21 +31,21 @@ func TestDescribe_ResolvesListedUsers(t *testing.T) {
 			putBooleanCommand("g", prerequisiteOnF+enabledServingOn),
 			put(betaSegmentRule, targetingKeyRule(`"a"`)),
 		},
-		"`b` gets `on` instead of `off`.": {
+		"The user whose `targetingKey` is `b` gets `on` instead of `off`.": {
 			beta,
 			put(betaSegmentRule),
 			put(betaSegmentRule, targetingKeyRule(`"a","b"`)),
 		},
-		"`b` gets `off` instead of `on`.": {
+		"The user whose `targetingKey` is `b` gets `off` instead of `on`.": {
 			beta,
 			put(targetingKeyRule(`"a","b"`), betaSegmentRule),
 			put(betaSegmentRule),
 		},
-		"`b` gets `on`.": {
+		"The user whose `targetingKey` is `b` gets `on`.": {
 			put(proPlanRule),
 			put(proPlanRule, targetingKeyRule(`"b"`)),
 		},
-		"`a` and `b` get `on` instead of `off`.": {
+		"Users whose `targetingKey` is `a` or `b` get `on` instead of `off`.": {
 			putWithRule("f", listed, shareJSON("0.001")), putWithRule("f", listed)},
 	})
 }
@@ -78,7 +78,7 @@ func TestDescribe_StatesFormerResult(t *testing.T) {
 			put(split, rule(shareJSON("1"))), put(split, rule(shareJSON("25")))},
 		"Users whose `age` is at least `18` get `on`.": {
 			put(off, proPlanRule), put(off, rule(adult), proPlanRule)},
-		"`a` gets `on` instead of `off` if `plan` is `pro`.": {
+		"The user whose `targetingKey` is `a` gets `on` instead of `off` if `plan` is `pro`.": {
 			put(off), put(off, rule(pro, clauseJSON(targetingKey, "in", `"a"`)))},
 		"Users whose `plan` is `pro` and `age` is missing or less than `18` get `off` instead of `on`.": {
 			put(off, rule(pro)), put(off, rule(pro, adult))},

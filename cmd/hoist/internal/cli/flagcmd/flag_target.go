@@ -31,7 +31,7 @@ func flagTargetCommand(a *command.App) *cobra.Command {
 	var w *command.Writing
 	c := &cobra.Command{
 		Use:   "target FLAG VARIANT USER...",
-		Short: "Serve a variant to individual users, such as one customer",
+		Short: "Serve a variant to individual users, by their targeting keys",
 		Long: `Serve a variant to the users with these targeting keys; a protected environment such as production needs --change TITLE.
 The first target of a disabled flag also makes the off variant its default, so that enabling the flag reaches only the targets.
 
@@ -41,12 +41,13 @@ stay listed. After a concurrent edit, the command reads the flag again. The USER
 
 With --until, the cluster removes the users at that time. Without it, a user who is already a target keeps the end date.
 
-To select users by another attribute, use "hoist flag rule add". For long lists, use a segment.`,
-		Example: `  hoist flag target new-checkout on acme-corp
-  hoist flag target new-checkout on acme-corp --until 14d
+A target is compared only with the attribute targetingKey. For all users of a customer, use a segment with --by customer, or "hoist flag rule
+add". For long lists, use a segment too.`,
+		Example: `  hoist flag target new-checkout on alice
+  hoist flag target new-checkout on alice --until 14d
   hoist flag target new-checkout on alice bob --until 2030-12-01 --timezone Europe/Berlin
-  hoist flag target new-checkout on acme-corp --remove
-  hoist flag target new-checkout on acme-corp -e production --change "Acme pilot"`,
+  hoist flag target new-checkout on alice --remove
+  hoist flag target new-checkout on alice -e production --change "Pilot with Alice"`,
 		Args: func(cmd *cobra.Command, args []string) error {
 			if len(userOptions) > 0 && len(args) == 2 && !cmd.Flags().Changed("variant") {
 				variantOption = args[1]

@@ -1,1 +1,0 @@
-import{Ea as t,Fa as n,Ld as g,Mb as r,Od as a,Yc as f}from"./chunk-QZDF4TDV.js";function u({env:o,flag:i}){let l=r.value.get(o)?.get(i);return!l||l.flag?.kind==="config"?null:l.killed?t(a,{env:o,flag:l.flag}):t(f,{verb:"flag.kill",env:o,of:l.flag,class:"btn danger",label:`Kill ${i}`,onClick:()=>g(o,[i]),children:[t(n,{name:"stop"}),"Kill"]})}export{u as a};

@@ -1,1 +1,0 @@
-import{Ea as n,Ma as e}from"./chunk-QZDF4TDV.js";var o=6e4,r=({at:t})=>n(e,{at:new Date(t>Date.now()+o?Math.floor(t/o)*o:t).toISOString()});export{r as a};

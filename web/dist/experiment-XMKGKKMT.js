@@ -1,1 +1,0 @@
-import{b as o,c as r}from"./chunk-XRZEU34S.js";import"./chunk-OZCTL3SR.js";import"./chunk-5QWNRHB6.js";import"./chunk-FBRGCF2T.js";import"./chunk-OE7ZY3V2.js";import"./chunk-KMTSE3PS.js";import"./chunk-NGQXANZ7.js";import"./chunk-UQVJ3SMB.js";import"./chunk-CHIJHSOZ.js";import"./chunk-QZDF4TDV.js";export{r as Experiment,o as State};

@@ -1,0 +1,1 @@
+import{Eb as o}from"./chunk-O35ECM72.js";import"./chunk-K72ICU72.js";export{o as Flag};

@@ -1,1 +1,0 @@
-import{t as o}from"./chunk-CHIJHSOZ.js";import"./chunk-QZDF4TDV.js";export{o as removeFlags};

@@ -1,1 +1,0 @@
-import{lb as o,mb as r}from"./chunk-CHIJHSOZ.js";import"./chunk-QZDF4TDV.js";export{r as findMentions,o as listSegments};

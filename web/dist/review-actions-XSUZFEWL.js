@@ -1,1 +1,0 @@
-import{a as o,b as r}from"./chunk-6KAR6KU6.js";import"./chunk-JUISEL2H.js";import"./chunk-KMTSE3PS.js";import"./chunk-5XTKYLAJ.js";import"./chunk-F4BR6N76.js";import"./chunk-NGQXANZ7.js";import"./chunk-UQVJ3SMB.js";import"./chunk-CHIJHSOZ.js";import"./chunk-QZDF4TDV.js";export{r as ReviewActions,o as confirmCancel};

@@ -1,1 +1,0 @@
-import{a as o,b as r,c as m}from"./chunk-5XTKYLAJ.js";import"./chunk-F4BR6N76.js";import"./chunk-NGQXANZ7.js";import"./chunk-UQVJ3SMB.js";import"./chunk-CHIJHSOZ.js";import"./chunk-QZDF4TDV.js";export{o as editActions,r as editAlternative,m as unblockActions};

@@ -1,1 +1,1 @@
-import"./chunk-K72ICU72.js";
+import"./chunk-WNTHH6RR.js";

@@ -177,7 +177,7 @@ test("draft: a date schedules it, and the unkill dialog says which planned chang
   const planned = page.getByRole("dialog").getByRole("list", { name: "Planned changes" }).getByRole("listitem");
   await planned.getByText("Held", { exact: true }).nth(1).waitFor();
   const [request, scheduled] = await planned.allInnerTexts();
-  assert.match(request, /^5 January 2040, 09:00 CET\s+Held\s+Release trial to initech/);
+  assert.match(request, /^5 January 2040, 09:00 CET\s+Held\s+Release trial to 1 listed user/);
   assert.match(scheduled, /^1 February 2040, 09:00 CET\s+Held\s+The default serves on/);
   await assertAccessible(page);
   await button(page.getByRole("dialog"), "Unkill").click();
@@ -192,7 +192,7 @@ test("draft: a date schedules it, and the unkill dialog says which planned chang
   assert.equal(await variantAt(hoist, "trial", "initech", "2040-01-05T08:00:00Z"), "off");
   await page
     .getByRole("listitem")
-    .filter({ hasText: "Release trial to initech" })
+    .filter({ hasText: "Release trial to 1 listed user" })
     .getByRole("button", { name: /^Resume/ })
     .click();
   await button(page, "Resume the change").click();

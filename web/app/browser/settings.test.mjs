@@ -354,7 +354,7 @@ test("tokens: revoking the last admin token states what follows, and needs its n
   await tab.getByRole("button", { name: `Revoke token ${token.name} of` }).click();
   await clickButton("Revoke", tab.getByRole("dialog"));
   const confirmation = tab.getByRole("dialog").filter({ hasText: "hoist token recover" });
-  await confirmation.getByRole("textbox").fill(token.name);
+  await pasteInto(confirmation.getByRole("textbox"), token.name);
   await own.call("TokenService/Self", {});
   await Promise.all([tab.waitForResponse((r) => r.url().endsWith("/Revoke") && r.ok()), clickButton("Revoke", confirmation)]);
   await assert.rejects(own.call("TokenService/Self", {}));

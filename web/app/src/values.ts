@@ -92,6 +92,6 @@ export function numberIn(field: string, text: string): number {
 
 /** parsePercent is parseNumber for weights, which have at most three decimals. It does not round. */
 export function parsePercent(text: string): number {
-  const value = parseNumber(text.replace(/%\s*$/, "").trim());
+  const value = parseNumber(text);
   return Number(value.toFixed(3)) === value ? value : Number.NaN;
 }

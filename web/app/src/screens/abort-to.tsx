@@ -14,7 +14,7 @@ export const canKeepUsers = (r: RolloutJson): boolean =>
 
 /** keptPercent returns the percentage that was entered, and throws if the rollout cannot end there. */
 export function keptPercent(r: RolloutJson, text: string): number {
-  const value = parsePercent(text);
+  const value = parsePercent(text.replace(/\s*%\s*$/, "")); // the hint of the field writes the sign too
   if (!(value <= servedPercent(r) && value < 100)) {
     throw new Error(`Enter a percentage ${servedPercent(r) < 100 ? `of at most ${percent(servedPercent(r))}` : "below 100"}.`);
   }

@@ -1,1 +1,0 @@
-import{b as o,c as r}from"./chunk-R4M23UFY.js";import"./chunk-UTSL5E2B.js";import"./chunk-34U3CY52.js";import"./chunk-G5NQVLEF.js";import"./chunk-BIUPLUKH.js";import"./chunk-N4XUNOTJ.js";import"./chunk-ASOHYNTO.js";import"./chunk-UQVJ3SMB.js";import"./chunk-O35ECM72.js";import"./chunk-K72ICU72.js";export{r as Experiment,o as State};

@@ -1,1 +1,0 @@
-import{Eb as o}from"./chunk-O35ECM72.js";import"./chunk-K72ICU72.js";export{o as Flag};

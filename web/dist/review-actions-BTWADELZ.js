@@ -1,1 +1,0 @@
-import{a as o,b as r}from"./chunk-55CEGCTK.js";import"./chunk-ZYOPJ3E2.js";import"./chunk-N4XUNOTJ.js";import"./chunk-MHDPASBP.js";import"./chunk-GYZWCUCE.js";import"./chunk-ASOHYNTO.js";import"./chunk-UQVJ3SMB.js";import"./chunk-O35ECM72.js";import"./chunk-K72ICU72.js";export{r as ReviewActions,o as confirmCancel};

@@ -1,1 +1,0 @@
-import{a as o,b as r,c as m}from"./chunk-MHDPASBP.js";import"./chunk-GYZWCUCE.js";import"./chunk-ASOHYNTO.js";import"./chunk-UQVJ3SMB.js";import"./chunk-O35ECM72.js";import"./chunk-K72ICU72.js";export{o as editActions,r as editAlternative,m as unblockActions};

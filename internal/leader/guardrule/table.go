@@ -1,5 +1,5 @@
 // Package guardrule decides how a guard ends. It runs on the leader, which logs the result, so a correction here needs no state version.
-// docs/reference/guards.md has the same table for users.
+// docs/guides/guards.md has the same table for users.
 package guardrule
 
 // Health is the state of a metric before a write.

@@ -561,7 +561,8 @@ test("review: an editor comments without a verdict, and the end of the session k
   await hoist.call("TokenService/Revoke", { id: token.id });
   await page.getByText("Your session has ended.").waitFor();
   assert.deepEqual(denied, []);
-  await typeInto(page.getByLabel("Token"), hoist.admin);
+  const renewed = await hoist.call("TokenService/Create", { kind: "adm", role: "editor", owner: token.owner });
+  await typeInto(page.getByLabel("Token"), renewed.secret);
   await page.keyboard.press("Enter");
   await page.locator(".draft-bar .effect", { hasText: "hooli" }).waitFor();
 });

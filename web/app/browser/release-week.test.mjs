@@ -181,7 +181,7 @@ test("segment: an end date is set, removed, and scheduled together with its key"
   await chooseLater(page, "2040-03-01T09:00");
   await assertAccessible(page, "segment-later");
   await button(page, "Schedule").click();
-  await page.getByRole("region", { name: "Planned changes" }).getByRole("link", { name: "hooli" }).waitFor();
+  await page.getByRole("region", { name: "Planned changes" }).getByRole("link", { name: "Add 1 key" }).waitFor();
   assert.equal(await hoist.evaluateVariant("pilot", { targetingKey: "hooli" }), "off");
   const { changes } = await hoist.call("ChangeService/List", { ...dev, status: "SCHEDULED" });
   assert.match((await hoist.call("ChangeService/Get", { id: changes[0].id })).change.items[0].lines.join(), /hooli.*2040-03-15/);

@@ -4,7 +4,7 @@ import { createServer } from "node:http";
 import { after, before, test } from "node:test";
 import { assertAccessible } from "./accessibility.mjs";
 import { browser, chooseAction, eventually, listen, startDevServer, visit } from "./harness.mjs";
-import { pasteInto, typeInto } from "./typing.mjs";
+import { pasteInto, typeInto, waitForPolls } from "./typing.mjs";
 
 const variants = [
   { key: "on", value: true },
@@ -298,6 +298,7 @@ test("inbox: lists a paused rollout and an unverified guard for those who can ac
   await button(page, "Start measuring").click();
   await page.getByText("The guard is running again.").waitFor();
   await eventually("the second end of the guard", async () => (await guardStatus()) !== "RUNNING");
+  await waitForPolls(page); // a dialog that opens on the earlier result asks again
   await button(page, "Accept").click();
   await button(page, "Accept change").click();
   await page.getByText("An operator accepted the change, so it stays without having passed.").waitFor();

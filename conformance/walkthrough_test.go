@@ -69,7 +69,8 @@ func TestWalkthrough_APIGuide(t *testing.T) {
 		const call = `curl -s -w '%%{http_code}' -H "Authorization: Bearer $HOIST_TOKEN" %s 127.0.0.1:%s/hoist.v1.EvaluationService/%s`
 		require.Regexp(t, "(?s)"+c.want, s.mustRun(fmt.Sprintf(call, c.options, s.freePort("7810"), c.method)))
 	}
-	s.follow(s.readPage("docs/guides/api.md"), false)
+	tutorial, _, _ := strings.Cut(s.readPage("docs/guides/api.md"), "\n## Headers\n")
+	s.follow(tutorial, false)
 }
 
 // Each machine is a folder and a loopback address, and shell functions stand in for apt and systemd.

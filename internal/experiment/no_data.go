@@ -89,6 +89,6 @@ func isOnlyFromPages(m *model.MetricOutcomes, o model.OutcomeIntake) bool {
 // onlyFromPagesText explains why isOnlyFromPages is true.
 func onlyFromPagesText(m *model.MetricOutcomes, o model.OutcomeIntake) string {
 	return fmt.Sprintf("ignored %s %q from pages or an edge without authentication, and no server has sent any; to count them, run "+
-		"`hoist metric put %s --from any` and start again; if they are forged, use `--from servers`",
+		"`hoist metric put %s --from any` and start again (for a rollout, with `--supersede`); if they are forged, use `--from servers`",
 		english.Plural(int(o.FromPages), "event", ""), m.Metric.Event, m.Metric.Key)
 }

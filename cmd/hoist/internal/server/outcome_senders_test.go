@@ -12,13 +12,17 @@ import (
 	"github.com/hoistflags/hoist/fsm/model"
 )
 
-// startErrorRollout starts a rollout with a metric of the event failure, and exposes 400 users. It returns a failure of each user, and
-// those of half of the candidate's users.
+// startErrorRollout starts a rollout with a metric of the event failure, and returns the result of exposeUsers.
 func (c *canary) startErrorRollout(metricOptions, noData string) (ofAll, ofCandidate []object) {
 	c.mustRun("metric put errors --event failure --good down --window 5s --grace 1s --margin 10 " + metricOptions)
 	c.mustRun("rollout start " + writeTempFile(c.t, "plan.yaml", `{name: checkout, flag: checkout, target: {variant: "on"},
 	  steps: [{setWeight: 50}, {hold: 1m}],
 	  analysis: {background: {metrics: [{name: errors, interval: 1s, outcomes: {metric: errors}`+noData+`}]}}}`))
+	return c.exposeUsers()
+}
+
+// exposeUsers evaluates the flag for 400 users. It returns a failure of each user, and those of half of the candidate's users.
+func (c *canary) exposeUsers() (ofAll, ofCandidate []object) {
 	time.Sleep(time.Second)
 	backend := &site{canary: c, handler: c.api, token: c.serverToken}
 	for i := range 400 {
@@ -97,4 +101,21 @@ func TestOutcomeMetric_WaitsIfOnlyPagesSendItsEvent(t *testing.T) {
 			})
 		})
 	}
+}
+
+func TestOutcomeMetric_CountsPagesAfterTheAdvisedCommands(t *testing.T) {
+	withCanary(t, func(c *canary) {
+		visitor := c.openSite(c.api, false)
+		_, failures := c.startErrorRollout("", "")
+		visitor.post("/api/v1/events", object{"outcomes": failures})
+		time.Sleep(3 * time.Minute)
+		require.Regexp(t, "hoist metric put errors --from any.*--supersede", c.mustRun("rollout status checkout"))
+
+		c.mustRun("metric put errors --from any")
+		c.mustRun("rollout start checkout --supersede")
+		_, failures = c.exposeUsers()
+		visitor.post("/api/v1/events", object{"outcomes": failures})
+		time.Sleep(3 * time.Minute)
+		require.Contains(t, c.mustRun("rollout list"), "rolled")
+	})
 }

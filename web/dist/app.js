@@ -1,1 +1,1 @@
-import"./chunk-WNTHH6RR.js";
+import"./chunk-CXV7HACC.js";

@@ -97,3 +97,12 @@ func TestReceiptEffect_OmitsConcurrentDeletionOfEnvironment(t *testing.T) {
 	node.write = func() { f.apply(fsm.DeleteEnvironment{Tenant: dev.Tenant, Environment: dev.Environment}) }
 	require.Nil(t, f.accepted(f.Items.Delete(t.Context(), f.request(f.admin), flagRef(dev, "pay"))).GetEffect())
 }
+
+func TestReceiptEffect_IsOmittedOnRequest(t *testing.T) {
+	t.Parallel()
+	f := newFixture(t)
+	require.NotNil(t, f.mustPut(dev, booleanFlag(t, "pay")).GetEffect())
+	receipt := f.mustPut(dev, flagServing(t, "pay", "off"), &writeOptions{OmitEffect: true})
+	require.True(t, receipt.GetChanged())
+	require.Nil(t, receipt.GetEffect())
+}

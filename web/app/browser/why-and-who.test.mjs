@@ -69,3 +69,21 @@ test("history: lists the edits of a flag's segment", async (t) => {
   await newest.getByRole("link", { name: "View segment" }).click();
   await page.getByRole("heading", { name: "beta-mail", level: 1 }).waitFor();
 });
+
+test("pending requests: a flag's screen loads only the requests that write it", async (t) => {
+  const propose = (key) =>
+    hoist.call("FlagService/Put", {
+      environment: "dev",
+      flag: { ...definitions.flags[0], key, default: { variant: "on" } },
+      write: { changeTitle: `Release ${key}` },
+    });
+  for (const key of ["other-1", "other-2", "checkout"]) {
+    await propose(key);
+  }
+  const page = await open(t, "?env=dev");
+  const loaded = new Set();
+  page.on("request", (request) => request.url().endsWith("ChangeService/Get") && loaded.add(request.postDataJSON().id));
+  await page.getByRole("link", { name: "checkout" }).first().click();
+  await page.getByRole("list", { name: "Pending change requests" }).getByText("Release checkout").waitFor();
+  assert.equal(loaded.size, 1);
+});

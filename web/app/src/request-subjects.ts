@@ -20,6 +20,12 @@ export const versionOf = (change: ChangeJson) => `${change.id}@${change.revision
 /** subjectsOf returns undefined until loadSubjects has loaded the request. */
 export const subjectsOf = (change: ChangeJson) => subjects.get(versionOf(change));
 
+const maxWrittenFlags = 1000;
+
+/** mayWrite reports whether a request may write a flag, without loading it. Its list of flags may be missing or cut off. */
+export const mayWrite = ({ writtenFlags = [] }: ChangeJson, flag: string) =>
+  writtenFlags.length === 0 || writtenFlags.length >= maxWrittenFlags || writtenFlags.includes(flag);
+
 async function fetchSubjects({ id, kind }: ChangeJson): Promise<Subjects> {
   const loaded: Pick<PromotionJson, "items" | "sourceEnvironment"> | undefined =
     kind === "promotion"

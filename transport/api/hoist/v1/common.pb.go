@@ -192,7 +192,9 @@ type WriteOptions struct {
 	// Confirms a write that is otherwise rejected with the problem code "unconfirmed": it deletes or archives a flag that may be in use,
 	// restores a version that serves what a kill has turned off, ends the kills of several writes, starts a candidate whose rollout was
 	// aborted, or ships a treatment whose guardrail has failed.
-	Confirmed     bool `protobuf:"varint,32,opt,name=confirmed,proto3" json:"confirmed,omitempty"`
+	Confirmed bool `protobuf:"varint,32,opt,name=confirmed,proto3" json:"confirmed,omitempty"`
+	// Leaves the effect out of the receipt, which saves time on a write of many flags. Warnings are still returned.
+	OmitEffect    bool `protobuf:"varint,33,opt,name=omit_effect,json=omitEffect,proto3" json:"omit_effect,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -321,6 +323,13 @@ func (x *WriteOptions) GetGuardTemplate() string {
 func (x *WriteOptions) GetConfirmed() bool {
 	if x != nil {
 		return x.Confirmed
+	}
+	return false
+}
+
+func (x *WriteOptions) GetOmitEffect() bool {
+	if x != nil {
+		return x.OmitEffect
 	}
 	return false
 }
@@ -1506,7 +1515,7 @@ const file_hoist_v1_common_proto_rawDesc = "" +
 	"\vReadOptions\x12!\n" +
 	"\fmin_revision\x18\x01 \x01(\x04R\vminRevision\x12\x14\n" +
 	"\x05epoch\x18\x02 \x01(\tR\x05epoch\x127\n" +
-	"\vconsistency\x18\x03 \x01(\x0e2\x15.hoist.v1.ConsistencyR\vconsistency\"\xee\x03\n" +
+	"\vconsistency\x18\x03 \x01(\x0e2\x15.hoist.v1.ConsistencyR\vconsistency\"\x8f\x04\n" +
 	"\fWriteOptions\x12\x1d\n" +
 	"\n" +
 	"request_id\x18\x01 \x01(\tR\trequestId\x120\n" +
@@ -1524,7 +1533,9 @@ const file_hoist_v1_common_proto_rawDesc = "" +
 	"auto_apply\x18\x13 \x01(\bR\tautoApply\x12\x14\n" +
 	"\x05guard\x18\x1e \x01(\tR\x05guard\x12%\n" +
 	"\x0eguard_template\x18\x1f \x01(\tR\rguardTemplate\x12\x1c\n" +
-	"\tconfirmed\x18  \x01(\bR\tconfirmedB\x14\n" +
+	"\tconfirmed\x18  \x01(\bR\tconfirmed\x12\x1f\n" +
+	"\vomit_effect\x18! \x01(\bR\n" +
+	"omitEffectB\x14\n" +
 	"\x12_expected_revision\"S\n" +
 	"\bPosition\x12\x14\n" +
 	"\x05epoch\x18\x01 \x01(\tR\x05epoch\x12\x1a\n" +

@@ -7,7 +7,7 @@ import { ActionButton } from "../parts/act";
 import { actorName, Icon, When } from "../parts/basics";
 import { LoadState } from "../parts/load-state";
 import { StatusLabel } from "../parts/status-label";
-import { loadSubjects, subjectsOf, versionOf } from "../request-subjects";
+import { loadSubjects, mayWrite, subjectsOf, versionOf } from "../request-subjects";
 import { rolloutStatus } from "../rollout-text";
 import { ruleName } from "../served";
 import { environments, flags, reviews, rolloutsOf } from "../store";
@@ -163,7 +163,7 @@ const statuses: Record<string, string> = {
 
 /** PendingChanges lists the open change requests and promotions that would change a flag, or that promote it from env. */
 export function PendingChanges({ env, flag, besideTimeline }: { env: string; flag: string; besideTimeline?: boolean }) {
-  const open = reviews.value.filter((c) => c.kind === "promotion" || (c.environment === env && c.kind !== "review"));
+  const open = reviews.value.filter((c) => c.kind === "promotion" || (c.environment === env && c.kind !== "review" && mayWrite(c, flag)));
   const loaded = useLoaded(() => loadSubjects(open), env, open.map(versionOf).join());
   const pending = open.filter((c) => {
     const affected = subjectsOf(c);

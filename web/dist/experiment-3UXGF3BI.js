@@ -1,1 +1,0 @@
-import{b as o,c as r}from"./chunk-R4CISWCW.js";import"./chunk-NZT7HGGN.js";import"./chunk-KPHGVQWJ.js";import"./chunk-KZBH64A4.js";import"./chunk-NP6OJJBP.js";import"./chunk-N33XIXFR.js";import"./chunk-M4YWCAP4.js";import"./chunk-UQVJ3SMB.js";import"./chunk-SWQNSG6V.js";import"./chunk-WNTHH6RR.js";export{r as Experiment,o as State};

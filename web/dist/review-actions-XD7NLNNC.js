@@ -1,1 +1,0 @@
-import{a as o,b as r}from"./chunk-V26PVBYI.js";import"./chunk-GQDEHDKP.js";import"./chunk-N33XIXFR.js";import"./chunk-L3OY6P6E.js";import"./chunk-QHRQP75T.js";import"./chunk-M4YWCAP4.js";import"./chunk-UQVJ3SMB.js";import"./chunk-SWQNSG6V.js";import"./chunk-WNTHH6RR.js";export{r as ReviewActions,o as confirmCancel};

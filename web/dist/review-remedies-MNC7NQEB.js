@@ -1,1 +1,0 @@
-import{a as o,b as r,c as m}from"./chunk-L3OY6P6E.js";import"./chunk-QHRQP75T.js";import"./chunk-M4YWCAP4.js";import"./chunk-UQVJ3SMB.js";import"./chunk-SWQNSG6V.js";import"./chunk-WNTHH6RR.js";export{o as editActions,r as editAlternative,m as unblockActions};

@@ -50,7 +50,7 @@ func findBlindness(r *model.Rollout, spec *model.Metric) blindness {
 	switch {
 	case !tested || result.Significant: // a difference was seen
 	case isOfPages && errorRateOf(totals.Control) > maxPageErrorRate:
-		return blindness{saturatedPages, stable + " have a page error too, which would hide a new one. " +
+		return blindness{saturatedPages, stable + " have a page error too, on this page or another, which would hide a new one. " +
 			"Fix that error or list it in the SDK's ignoreErrors, and start again with `--supersede`"}
 	case leavesNoRoom(metric, totals.Control) && !failsAtWorst(spec, metric, test, totals):
 		return blindness{saturatedRate, fmt.Sprintf("%s have the event %q, which leaves no room for a worse result. "+

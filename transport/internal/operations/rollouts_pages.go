@@ -15,7 +15,8 @@ import (
 	hoistv1 "github.com/hoistflags/hoist/transport/api/hoist/v1"
 )
 
-const adviseReportErrors = "to check pages, set `reportErrors: true` in the browser SDK (see docs/guides/sdk-browser.md)"
+const adviseReportErrors = "to check pages, set `reportErrors: true` in the browser SDK, and wait a minute after " +
+	"the first visit (see docs/guides/sdk-browser.md)"
 
 // pageTraffic is what the last day has shown about the pages that read a flag.
 type pageTraffic struct {

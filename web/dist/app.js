@@ -1,1 +1,1 @@
-import"./chunk-CXV7HACC.js";
+import"./chunk-XMHA3LOW.js";

@@ -233,7 +233,8 @@ func TestOutlookOf_NamesTimeOrCondition(t *testing.T) {
 	apiInMarch := scheduleOfAPICommand(model.Schedule{Action: model.ActionValue, Variant: "on", Start: marchInstant})
 	for _, c := range []effectCase{
 		newCase("a schedule that changes nothing", "", putF("on"), onInMarch),
-		newCase("a frozen schedule", "if the freeze has ended, schedule/s4: "+on, putF("off"), onInMarch, endlessFreeze),
+		newCase("a frozen schedule", "if the freeze has ended, and not before 1 March, 05:00 UTC, schedule/s4: "+on,
+			putF("off"), onInMarch, endlessFreeze),
 		newCase("a waiting rollout", "if the rollout is promoted, rollout/ID: "+on, putF("off"), startRolloutOfFCommand(waitingSteps)),
 		newCase("a killed prerequisite", "if the kill of `api` has ended, kill of `api`: "+on, putAPI("on"), follower,
 			fsm.Kill{Scope: dev, Key: "api"}),

@@ -81,7 +81,8 @@ func OutlookOf(state *fsm.State, env *fsm.Environment, key string, now time.Time
 	return o
 }
 
-// addTimeline adds the moments that change the flag. Under a contingency it adds only causes that are not listed yet, without times.
+// addTimeline adds the moments that change the flag. Under a contingency it adds only causes that are not listed yet, whose times
+// are then the earliest ones.
 func (o *Outlook) addTimeline(t *timeline, key string, c *contingency, condition string) {
 	o.Complete = o.Complete && !t.isCut
 	for _, m := range t.moments {
@@ -95,10 +96,13 @@ func (o *Outlook) addTimeline(t *timeline, key string, c *contingency, condition
 			u.Serves = cmp.Or(Format{}.sentences(step.rows()), u.Serves)
 		}
 		if c != nil {
-			u.At, u.Condition = (time.Time{}), condition
+			u.Condition = condition
 			if len(m.causes) == 0 {
 				u.Cause, u.CauseFlag = c.owner, ifTrue(c.flag != key, c.flag)
+			} else if now := t.future.now; c.owner != ownerOperator && u.At.After(now) {
+				u.Condition += ", and not before " + Format{Zone: time.UTC, Now: now}.timeText(u.At)
 			}
+			u.At = time.Time{}
 		}
 		isRepeated := slices.ContainsFunc(o.Upcoming, func(other Upcoming) bool {
 			return other.Cause == u.Cause && other.CauseFlag == u.CauseFlag && other.Serves == u.Serves

@@ -255,7 +255,8 @@ func TestOutlookOf_ListsUpcomingChanges(t *testing.T) {
 		"Jan 16 17:00, schedule/s6 of `f`: Everyone gets `off`.", describe("g"))
 	n.mustApply(putBooleanCommand("f", enabledServingOn), fsm.Kill{Scope: dev, Key: "f"})
 	require.Equal(t, "Everyone gets `off`.\nif the kill has ended, kill: Everyone gets `on`.\n"+
-		"if the kill has ended, schedule/s6: Everyone gets `off`.\nif the kill has ended, schedule/s5: Everyone gets `on`.", describe("f"))
+		"if the kill has ended, and not before 15 January, 17:00 UTC, schedule/s6: Everyone gets `off`.\n"+
+		"if the kill has ended, and not before 16 January, 09:00 UTC, schedule/s5: Everyone gets `on`.", describe("f"))
 }
 
 func TestForecastAt_NamesTheDecidingChange(t *testing.T) {

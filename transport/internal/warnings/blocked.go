@@ -1,6 +1,7 @@
 package warnings
 
 import (
+	"fmt"
 	"context"
 	"slices"
 	"strings"
@@ -34,24 +35,25 @@ func (*Checker) blockedWarnings(_ context.Context, w *Write) (warnings problem.L
 			if len(now) == 0 {
 				continue
 			}
-			if was, ok := old.Change(
-				c.ID,
-			); !ok || was.Status != fsm.ChangeScheduled ||
-				len(changereview.Blockers(before, old, was, caller)) == 0 {
+			was, ok := old.Change(c.ID)
+			if !ok || was.Status != fsm.ChangeScheduled || len(changereview.Blockers(before, old, was, caller)) == 0 {
 				noun := "change request"
 				if c.Kind == fsm.ChangePromotion {
 					noun = "promotion"
+				}
+				subject := fmt.Sprintf("%s %s (%q)", noun, c.ID, c.Title)
+				if !ok && w.Options.GetDryRun() { // the real write gets another ID
+					subject = "this change"
 				}
 				outcome := "will fail at its scheduled time"
 				if now[0].Kind == model.KindFrozen && env.HoldingFreeze(c) != nil {
 					outcome = "will wait for the end of the freeze at its scheduled time"
 				}
-				warning := problem.New(problem.Blocked, "%s %s (%q) in %s %s, %s: ", noun, c.ID, c.Title, env.Key(), outcome,
-					problem.TimeText(c.NotBefore))
+				warning := problem.New(problem.Blocked, "%s in %s %s, %s: ", subject, env.Key(), outcome, problem.TimeText(c.NotBefore))
 				warning = withBlocker(warning, now[0])
 				if id, ok := blockingRollout(now[0]); ok && c.Kind == fsm.ChangeEdit {
-					warning = problem.New(problem.Blocked, "%s %s (%q) in %s %s, %s, if rollout %s is still running; %s",
-						noun, c.ID, c.Title, env.Key(), outcome, problem.TimeText(c.NotBefore), id, describeOutcomeAfterRollout(env, c))
+					warning = problem.New(problem.Blocked, "%s in %s %s, %s, if rollout %s is still running; %s",
+						subject, env.Key(), outcome, problem.TimeText(c.NotBefore), id, describeOutcomeAfterRollout(env, c))
 				}
 				warnings = append(warnings, warning.About(model.ObjectChange, c.ID).WithTime(c.NotBefore))
 			}

@@ -40,14 +40,14 @@ test("sign-out: reports that the user is still signed in, or that the session st
   const hoist = await start(t);
   const { page } = await visit(t, browser, hoist.url, (await createToken(hoist, "ann")).secret, "?env=dev&flag=chat");
   await button(page, "Serve on by default").click();
-  await page.route("**/ui/session", (route) => route.abort(), { times: 1 });
+  await page.route("**/ui/session", (route) => route.abort());
   await button(page, "Sign out").click();
   await page.getByText("You are still signed in, because the server has not responded.").waitFor();
   assert.ok(await page.locator(".draft-bar").isVisible());
 
-  await page.route("**/ui/session", (route) => route.fulfill({ status: 503, json: { code: "NO_QUORUM" } }), { times: 1 });
-  await button(page, "Sign out").click();
+  await page.route("**/ui/session", (route) => route.fulfill({ status: 503, json: { code: "NO_QUORUM" } }));
   await page.getByText("the server could not end the session").waitFor();
+  await page.getByText("You are still signed in").waitFor({ state: "detached" });
 });
 
 test("draft: stays with its user when another user signs in to the tab", async (t) => {

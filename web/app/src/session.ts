@@ -60,7 +60,7 @@ export async function signOut(): Promise<boolean> {
   token.value = "";
   const hasEnded = status === 200 || status === 401;
   if (!hasEnded && usesCookie && !body.code) {
-    throw new Error("You are still signed in, because the server has not responded. Sign out again when it is reachable.");
+    throw new Error("You are still signed in, because the server has not responded. This tab signs out as soon as it does.");
   }
   return hasEnded;
 }

@@ -156,12 +156,26 @@ function NavigationLink({ name, icon, label, kind }: { name: string; icon: IconN
   );
 }
 
-/** signOut waits for pending writes, because their retries would continue, possibly in the next user's session. */
+const signOutRetryMs = 2000;
+
+/**
+ * signOut waits for pending writes, because their retries would continue, possibly in the next user's session. It repeats a request that
+ * gets no response, because the server may still end the session.
+ */
 function signOut(): void {
   if (isWritePending()) {
     reportPendingWrite();
   } else {
-    leave().then(discardDrafts, (e: unknown) => (toast.value = { harm: true, text: errorText(e) }));
+    leave().then(
+      () => {
+        toast.value = undefined;
+        discardDrafts();
+      },
+      (e: unknown) => {
+        toast.value = { harm: true, text: errorText(e) };
+        setTimeout(signOut, signOutRetryMs);
+      },
+    );
   }
 }
 

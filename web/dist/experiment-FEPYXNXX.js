@@ -1,1 +1,0 @@
-import{b as o,c as r}from"./chunk-BYK5CR6K.js";import"./chunk-SPBS6IJY.js";import"./chunk-ANJZJP57.js";import"./chunk-YD47ZXTY.js";import"./chunk-DC7NQPJS.js";import"./chunk-A4NQZG75.js";import"./chunk-XIBSHYGX.js";import"./chunk-UQVJ3SMB.js";import"./chunk-QAOHDU4M.js";import"./chunk-CXV7HACC.js";export{r as Experiment,o as State};

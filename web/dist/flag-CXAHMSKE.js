@@ -1,1 +1,0 @@
-import{Eb as o}from"./chunk-QAOHDU4M.js";import"./chunk-CXV7HACC.js";export{o as Flag};

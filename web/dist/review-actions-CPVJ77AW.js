@@ -1,1 +1,0 @@
-import{a as o,b as r}from"./chunk-7CK5DMNC.js";import"./chunk-NSCVSJ53.js";import"./chunk-A4NQZG75.js";import"./chunk-GVBVKFT7.js";import"./chunk-HB3GKKE4.js";import"./chunk-XIBSHYGX.js";import"./chunk-UQVJ3SMB.js";import"./chunk-QAOHDU4M.js";import"./chunk-CXV7HACC.js";export{r as ReviewActions,o as confirmCancel};

@@ -1,1 +1,0 @@
-import{a as o,b as r,c as m}from"./chunk-GVBVKFT7.js";import"./chunk-HB3GKKE4.js";import"./chunk-XIBSHYGX.js";import"./chunk-UQVJ3SMB.js";import"./chunk-QAOHDU4M.js";import"./chunk-CXV7HACC.js";export{o as editActions,r as editAlternative,m as unblockActions};

@@ -66,7 +66,10 @@ func TestDigest_SpansSeveralLogEntries(t *testing.T) {
 	withStaleFlags(t, func(w *world, b *fakeTargetReceiver) {
 		batch := fsm.Batch{Scope: dev}
 		for i := range owners * flagsEach {
-			batch.Commands = append(batch.Commands, fsm.PutFlag{Flag: ownedFlagCommand(t, fmt.Sprint("f", i), fmt.Sprint("team", i%owners)).Flag})
+			batch.Commands = append(
+				batch.Commands,
+				fsm.PutFlag{Flag: ownedFlagCommand(t, fmt.Sprint("f", i), fmt.Sprint("team", i%owners)).Flag},
+			)
 		}
 		w.mustApply(batch)
 		w.addSlackTargetWithBehavior("default/all", "ok", fsm.NotificationSettings{Events: []string{notify.EventStale}})

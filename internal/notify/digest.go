@@ -141,8 +141,13 @@ func buildDigests(ctx context.Context, finder staleFinder, state *fsm.State, tar
 			}
 			for _, owner := range slices.Sorted(maps.Keys(byEnvironment[env])) {
 				if subscribes(&t.Settings, event, func() []string { return []string{owner} }) {
-					digest.notifications = append(digest.notifications,
-						fsm.AddressedNotification{To: []string{t.Queue()}, Notification: newDigestNotification(env, byEnvironment[env][owner])})
+					digest.notifications = append(
+						digest.notifications,
+						fsm.AddressedNotification{
+							To:           []string{t.Queue()},
+							Notification: newDigestNotification(env, byEnvironment[env][owner]),
+						},
+					)
 				}
 			}
 		}

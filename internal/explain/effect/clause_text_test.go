@@ -84,8 +84,13 @@ func TestDescribe_WordsConditionOfNewRule(t *testing.T) {
 		added("a negated sample", "Users who are outside a sample of 25 % get `on` instead of `off`.", negatedJSON(shareJSON("25"))),
 		added("two samples", "25 % of users in a sample of 50 % by `org` get `on` instead of `off`.",
 			shareJSON("25"), shareByOrgJSON("50")),
-		added("a sample of listed users", "Users whose `targetingKey` is `u0` or `u1` get `on` instead of `off` if in a sample of 99.999 % and `plan` is `pro`.",
-			keysJSON("u0 u1"), shareJSON("99.999"), isPro),
+		added(
+			"a sample of listed users",
+			"Users whose `targetingKey` is `u0` or `u1` get `on` instead of `off` if in a sample of 99.999 % and `plan` is `pro`.",
+			keysJSON("u0 u1"),
+			shareJSON("99.999"),
+			isPro,
+		),
 		added("a number is not a targeting key", "", clauseJSON(targetingKey, "in", "5")),
 		added(
 			"an empty string is not a targeting key",

@@ -253,10 +253,15 @@ func TestDescribe_DoesNotResolveKeysOfLongListAfterEdit(t *testing.T) {
 		return newCase(name, want, putBeta(includeField(long)), putF("off", members),
 			fsm.EditMembers{Scope: dev, Key: "beta", Add: []string{"u0"}}, write)
 	}
-	checkSentences(t,
+	checkSentences(
+		t,
 		afterEdit("the list is replaced", "Users who are now in segment `beta` get `on` instead of `off`. "+
 			"Users who are no longer in segment `beta` get `off` instead of `on`.", putBeta(includeField(long+"u1"))),
-		afterEdit("a rule lists the added key", "The user whose `targetingKey` is `u0` gets `on`.", putF("off", members, ruleJSON("listed", "on", keysJSON("u0")))),
+		afterEdit(
+			"a rule lists the added key",
+			"The user whose `targetingKey` is `u0` gets `on`.",
+			putF("off", members, ruleJSON("listed", "on", keysJSON("u0"))),
+		),
 	)
 }
 

@@ -119,6 +119,9 @@ func TestDescribe_LaterRowsStateOnlyWhatBeginsThen(t *testing.T) {
 		n.applyAndDescribe(fsm.Kill{Scope: dev, Key: "f"}).Summary, "the kill turns the flag off, and the request does not")
 
 	n = setUp(putF("off"), putF("off", ruleJSON("r", "on", keysJSON("x"))))
-	assert.Equal(t, "The user whose `targetingKey` is `y` gets `on` instead of `off`. "+fromMarch+": the user whose `targetingKey` is `x` gets `off` instead of `on`. Change request `later` will not run.",
-		n.applyAndDescribe(putF("off", ruleJSON("r", "on", keysJSON("y")))).Summary)
+	assert.Equal(
+		t,
+		"The user whose `targetingKey` is `y` gets `on` instead of `off`. "+fromMarch+": the user whose `targetingKey` is `x` gets `off` instead of `on`. Change request `later` will not run.",
+		n.applyAndDescribe(putF("off", ruleJSON("r", "on", keysJSON("y")))).Summary,
+	)
 }

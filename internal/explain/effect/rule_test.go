@@ -15,13 +15,19 @@ func TestDescribe_DisabledRule(t *testing.T) {
 
 func TestDescribe_NumberAsTargetingKeyMatchesNoUser(t *testing.T) {
 	keys := func(values string) string { return clauseJSON(targetingKey, "in", values) }
-	checkSentences(t,
+	checkSentences(
+		t,
 		newCase("added to a list", "", putFMatching(keys(`"acme"`)), putFMatching(keys(`"acme",12345`))),
 		newCase("new rule", "", putF("off"), putFMatching(keys(`12345,true`))),
 		newCase("negated", "", putFMatching(negatedJSON(keys(`"acme"`))), putFMatching(negatedJSON(keys(`"acme",12345`)))),
 		newCase("nested", "", putF("off"), putFMatching(`{"operator":"any","clauses":[`+keys(`12345`)+`]}`)),
 		newCase("ordered", "", putF("off"), putFMatching(clauseJSON(targetingKey, "gt", "5"))),
 		newCase("in a segment", "", putBeta(""), putFMatching(inBeta), putBeta("", keys(`12345`))),
-		newCase("quoted", "The user whose `targetingKey` is `12345` gets `on` instead of `off`.", putFMatching(keys(`12345`)), putFMatching(keys(`"12345"`))),
+		newCase(
+			"quoted",
+			"The user whose `targetingKey` is `12345` gets `on` instead of `off`.",
+			putFMatching(keys(`12345`)),
+			putFMatching(keys(`"12345"`)),
+		),
 	)
 }

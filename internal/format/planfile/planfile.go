@@ -90,7 +90,11 @@ func DecodeTemplate(record []byte) (*model.PlanTemplate, error) {
 func Decode(document, into any) evaluator.Problems {
 	if _, ok := document.(map[string]any); !ok {
 		return evaluator.Problems{
-			{Field: "/", Code: "decode.yaml", Message: "expected a mapping of fields, such as a plan's `steps:` or a metric's `prometheus:`"},
+			{
+				Field:   "/",
+				Code:    "decode.yaml",
+				Message: "expected a mapping of fields, such as a plan's `steps:` or a metric's `prometheus:`",
+			},
 		}
 	}
 	if problems := checkExpandedSize(document); len(problems) > 0 {

@@ -36,7 +36,9 @@ func (p *probingPlans) Allows(string, *model.Plan) error { return p.tenantErr }
 
 func (p *probingPlans) AllowsBudget(string, *model.Budget) error { return p.tenantErr }
 
-func (p *probingPlans) CheckStart(context.Context, *fsm.State, fsm.Proposal, fsm.Command) error { return nil }
+func (p *probingPlans) CheckStart(context.Context, *fsm.State, fsm.Proposal, fsm.Command) error {
+	return nil
+}
 
 func (p *probingPlans) MetricSources() []string { return []string{"main"} }
 

@@ -1,8 +1,8 @@
 package warnings
 
 import (
-	"fmt"
 	"context"
+	"fmt"
 	"slices"
 	"strings"
 

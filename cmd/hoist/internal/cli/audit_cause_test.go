@@ -127,7 +127,8 @@ func TestAuditList_UserIncludesWhatAnApproverApplied(t *testing.T) {
 	}
 	var paged []string
 	for before := "0"; ; {
-		if before = strings.TrimSpace(mustRun(t, strings.Fields("audit list --user erin -o name --limit 1 --before "+before)...)); before == "" {
+		before = strings.TrimSpace(mustRun(t, strings.Fields("audit list --user erin -o name --limit 1 --before "+before)...))
+		if before == "" {
 			break
 		}
 		paged = append(paged, before)

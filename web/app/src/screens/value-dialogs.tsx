@@ -195,15 +195,7 @@ export function editSchema(editor: FlagEditor): void {
     title: `Schema of ${flag.key}`,
     text: "A JSON Schema that every value must match. Leave it empty to remove the schema.",
     wide: true,
-    more: () => (
-      <JsonField
-        label="JSON Schema"
-        focus
-        hint={`For example: ${example}`}
-        validate={validate}
-        {...input.props()}
-      />
-    ),
+    more: () => <JsonField label="JSON Schema" focus hint={`For example: ${example}`} validate={validate} {...input.props()} />,
     action: "Done",
     shows: [],
     act: async () => {

@@ -28,12 +28,14 @@ func checkAuditFilter(ctx context.Context, a *command.App, n *remote.Node, filte
 		return err
 	}
 	if user := filter.GetUser(); user != "" {
-		if err := warnIfNoEvents(ctx, a, n, "user", user, &hoistv1.AuditFilter{Environment: filter.GetEnvironment(), User: user}); err != nil {
+		ofUser := &hoistv1.AuditFilter{Environment: filter.GetEnvironment(), User: user}
+		if err := warnIfNoEvents(ctx, a, n, "user", user, ofUser); err != nil {
 			return err
 		}
 	}
 	if flag, ok := itemnode.CutFlag(filter.GetTarget()); ok {
-		return warnIfNoEvents(ctx, a, n, "flag", flag, &hoistv1.AuditFilter{Environment: filter.GetEnvironment(), Target: filter.GetTarget()})
+		ofFlag := &hoistv1.AuditFilter{Environment: filter.GetEnvironment(), Target: filter.GetTarget()}
+		return warnIfNoEvents(ctx, a, n, "flag", flag, ofFlag)
 	}
 	return nil
 }

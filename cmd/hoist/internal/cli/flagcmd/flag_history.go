@@ -153,7 +153,10 @@ func withEventLines(
 			Environment: n.Environment, Target: target, Since: oldest.at, IncludeReleases: true, IncludeSegments: true,
 		}})
 	if err != nil {
-		a.Notef("note: kills, rollouts and segment edits are not listed, because the audit log cannot be read: %s", failure.From(err).Message)
+		a.Notef(
+			"note: kills, rollouts and segment edits are not listed, because the audit log cannot be read: %s",
+			failure.From(err).Message,
+		)
 		return versions
 	}
 	events := response.GetRows()

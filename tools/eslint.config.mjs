@@ -7,6 +7,7 @@ export default [
   { linterOptions: { reportUnusedDisableDirectives: 'error' } },
   { files: ['**/*.mjs'], languageOptions: { globals: globals.node } },
   { files: ['**/*.jsx'], languageOptions: { globals: globals.browser, parserOptions: { ecmaFeatures: { jsx: true } } } },
+  { files: ['sdk/browser/test/frameworks/**/*.{js,jsx}'], languageOptions: { globals: { ...globals.browser, Buffer: 'readonly' } } },
   { files: ['sdk/frameworks/node/**/*.js'], languageOptions: { globals: globals.node, parserOptions: { ecmaFeatures: { jsx: true } } } },
   // njs, the JavaScript of nginx, has no catch without a name.
   { files: ['**/nginx.js'], languageOptions: { globals: { Buffer: 'readonly' } }, rules: { 'no-unused-vars': ['error', { caughtErrors: 'none' }] } },

@@ -513,7 +513,7 @@ quota: ## Fill servers of 256 MiB to their quota with each shape of content, and
 .PHONY: stats-sim
 stats-sim: ## Simulate experiments and rollouts with irregular arrivals; write false alarms, coverage and power into the benchmark pages
 	cd bench && $(GO) run ./tables -doc ../docs/reference/benchmarks.md -only verdicts,requesthealth,pageerrors
-	@sed -n '/begin verdicts/,/end verdicts/p; /begin requesthealth/,/end requesthealth/p; /begin pageerrors/,/end pageerrors/p' docs/reference/benchmarks.md | grep '^|'
+	@sed -n '/begin verdicts/,/end verdicts/p; /begin requesthealth/,/end requesthealth/p; /begin pageerrors/,/end pageerrors/p' bench/README.md | grep '^|'
 
 ##@ Release
 

@@ -36,6 +36,7 @@ func (c *canary) exposeUsers() (ofAll, ofCandidate []object) {
 	return ofAll, ofCandidate
 }
 
+// Where forged events count, they give every user a failure. That hides the difference, so the rollout waits.
 func TestOutcomeMetric_VisitorsHideNoFailureOfABackendFlag(t *testing.T) {
 	for name, test := range map[string]struct {
 		from                    string
@@ -44,10 +45,10 @@ func TestOutcomeMetric_VisitorsHideNoFailureOfABackendFlag(t *testing.T) {
 	}{
 		"default":               {want: model.PhaseRolledBack},
 		"default, behind edge":  {isBehindEdge: true, want: model.PhaseRolledBack},
-		"default, visible flag": {isVisible: true, want: model.PhaseCompleted},
+		"default, visible flag": {isVisible: true, want: model.PhaseHolding},
 		"servers, visible flag": {from: "--from servers", isVisible: true, want: model.PhaseRolledBack},
 		"servers, behind edge":  {from: "--from servers", isBehindEdge: true, want: model.PhaseRolledBack},
-		"any":                   {from: "--from any", isBehindEdge: true, want: model.PhaseCompleted},
+		"any":                   {from: "--from any", isBehindEdge: true, want: model.PhaseHolding},
 	} {
 		t.Run(name, func(t *testing.T) {
 			withCanary(t, func(c *canary) {

@@ -85,6 +85,8 @@ func (r *Results) blockers(x *model.Experiment, arm int, now int64) (out []Block
 		case m.Guardrail && m.Margin > 0 && (d == nil || !d.Safe):
 			add(blockerOpenMargin, m.Key, "%s is not proven to be within its margin", name)
 		case m.Guardrail, d != nil && d.withheld: // only the minimum duration is missing
+		case d != nil && d.Verdict == Worse:
+			add(blockerNotBetter, m.Key, "%s is significantly worse", name)
 		case d == nil || d.Verdict != Better:
 			add(blockerNotBetter, m.Key, "%s is not significantly better", name)
 		case d.Faded:

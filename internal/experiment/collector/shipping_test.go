@@ -55,6 +55,12 @@ func requireBlockers(t *testing.T, r experiment.Results, want ...string) {
 
 const oneHour = model.Duration(3600 * 1000)
 
+func TestBlockers_CallAWorseTreatmentWorse(t *testing.T) {
+	results := startPurchasesExperiment(t, model.ExperimentPlan{}).recordUsersAndBuyersPerArm(2000, 600, 180)
+	requireBlockers(t, results, "not_better")
+	require.Contains(t, results.Blockers[0].Text, "is significantly worse")
+}
+
 func TestMinDuration_WithholdsPositiveVerdicts(t *testing.T) {
 	t.Run("a novelty effect never latches", func(t *testing.T) {
 		r := startPurchasesExperiment(t, model.ExperimentPlan{MinDuration: oneHour})

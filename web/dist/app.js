@@ -1,1 +1,1 @@
-import"./chunk-XMHA3LOW.js";
+import"./chunk-5G5HPH4Y.js";

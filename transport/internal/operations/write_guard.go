@@ -142,7 +142,12 @@ func ParseGuardDuration(field, text string) (model.Duration, error) {
 func (wr *writer) reportGuard(ctx context.Context, w *checkedWrite) {
 	m, notes := w.Receipt, &w.guard
 	if m.GetDryRun() {
-		notes.warnings = append(notes.warnings, warnings.OfSimulatedGuard(&w.Write)...)
+		if _, g, ok := w.After.Guard(w.request.Caller.Tenant, model.GuardID(w.After.Index())); ok && m.GetChanged() {
+			notes.warnings = append(notes.warnings, warnings.OfSimulatedGuard(g)...)
+			if g.Status == model.GuardRunning {
+				m.GuardDuration = model.Duration(g.Until - g.Started).String()
+			}
+		}
 		return
 	}
 	if env, g, ok := w.After.Guard(w.request.Caller.Tenant, model.GuardID(m.GetRevision())); ok {

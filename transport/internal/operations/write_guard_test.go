@@ -55,6 +55,8 @@ func TestGuardedWrite_TestsMetricsAndStartsGuard(t *testing.T) {
 	dryRun := f.mustPut(dev, booleanFlag(t, "pay"), &writeOptions{Guard: "15m", DryRun: true})
 	require.Equal(t, []string{guardProbeWarning}, dryRun.GetWarnings())
 	require.Empty(t, dryRun.GetGuardId())
+	require.Equal(t, "15m0s", dryRun.GetGuardDuration())
+	require.Empty(t, f.mustPut(dev, booleanFlag(t, "pay"), &writeOptions{DryRun: true}).GetGuardDuration())
 
 	receipt := f.mustPut(dev, booleanFlag(t, "pay"), guardedWrite())
 	require.Equal(t, []string{guardProbeWarning}, receipt.GetWarnings())
@@ -484,6 +486,20 @@ func TestWrite_WarnsFirstOfWhatHasFailedBefore(t *testing.T) {
 		require.Regexp(t, "^flag pay serves again what failed guard "+id+" at .*: errors was 0.5", first.GetMessage())
 	}
 	require.Empty(t, f.mustPut(dev, booleanFlag(t, "other")).GetWarnings())
+}
+
+func TestPartialAbort_DoesNotWarnOfEarlierFailure(t *testing.T) {
+	t.Parallel()
+	f, _ := newGuardedFixture(t)
+	f.putFlags(dev, checkoutFlagWith(t, checkoutServingOff))
+	f.failGuard(t, f.mustPut(dev, checkoutFlagWith(t, checkoutServingOn), guardedWrite()).GetGuardId())
+	started, err := f.Rollouts.Start(t.Context(), f.request(f.admin), &hoistv1.StartRolloutRequest{Plan: checkoutPlan})
+	require.NoError(t, err)
+	require.NotEmpty(t, warningsWithCode(started.GetReceipt(), problem.FailedBefore))
+	lowered, err := f.Rollouts.Transition(t.Context(), f.request(f.admin),
+		&hoistv1.MoveRolloutRequest{Environment: "dev", Id: started.GetRollout().GetId(), Move: operations.MovePartialAbort, To: 5})
+	require.NoError(t, err)
+	require.Empty(t, warningsWithCode(lowered.GetReceipt(), problem.FailedBefore))
 }
 
 func TestGuardedWrite_IsUnverifiedIfItRepeatsFailureBehindKill(t *testing.T) {

@@ -20,6 +20,9 @@ const maxFailureWarnings = 5
 
 // failureWarnings reports what a write, or the request or promotion that it leaves open, serves again after it has failed.
 func (*Checker) failureWarnings(_ context.Context, w *Write) problem.List {
+	if w.abortsRollout {
+		return nil // the split that it may store serves no more than the rollout did
+	}
 	after, readable := w.readableEnvironment()
 	before, existed := w.environmentIn(w.Before)
 	if !readable || !existed || !w.Receipt.GetChanged() || !w.ChecksClients && w.Target.Object == model.ObjectChange {

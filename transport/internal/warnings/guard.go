@@ -63,14 +63,7 @@ func Unmeasured(g *model.Guard) problem.List {
 }
 
 // OfSimulatedGuard returns the warnings about the guard that a dry run has started.
-func OfSimulatedGuard(w *Write) problem.List {
-	if !w.Receipt.GetDryRun() {
-		return nil
-	}
-	_, g, ok := w.After.Guard(w.Caller.Tenant, model.GuardID(w.After.Index()))
-	if !ok {
-		return nil
-	}
+func OfSimulatedGuard(g *model.Guard) problem.List {
 	warnings := Unmeasured(g)
 	if g.Suspect != "" && g.Status == model.GuardRunning {
 		warning := problem.New(problem.Guard, "%s, so its guard would revert it even for a metric that is already failing",

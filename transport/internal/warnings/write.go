@@ -52,6 +52,7 @@ type commandSummary struct {
 	movesEnvironments bool // it reorders or deletes environments
 	isStop            bool // an urgent write, or one that reduces a release
 	restores          bool
+	abortsRollout     bool
 	isEmptyBatch      bool
 	changesOnlyItems  bool         // see the function of that name
 	kills             bool         // the command is a kill, or fires a trigger
@@ -78,6 +79,9 @@ func (w *Write) SetCommand(state *fsm.State, cmd fsm.Command) {
 	}
 	if move, ok := cmd.(fsm.TransitionChange); ok && move.Action == fsm.ChangeActionRollback {
 		w.rollsBack = move.ID
+	}
+	if move, ok := cmd.(fsm.TransitionRollout); ok {
+		w.abortsRollout = move.Action == model.RolloutActionAbort
 	}
 	if MayLaunch(cmd) {
 		w.Launch = cmd

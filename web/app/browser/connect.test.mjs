@@ -2,9 +2,10 @@
 import assert from "node:assert/strict";
 import { spawn } from "node:child_process";
 import { once } from "node:events";
+import { createInterface } from "node:readline";
 import { after, before, test } from "node:test";
 import { assertAccessible } from "./accessibility.mjs";
-import { eventually, launchBrowser, startDevServer, visit } from "./harness.mjs";
+import { binary, eventually, launchBrowser, makeTempDir, startDevServer, visit } from "./harness.mjs";
 import { pasteInto, waitForPolls, typeInto } from "./typing.mjs";
 
 const booleanFlag = (key) => ({
@@ -42,8 +43,8 @@ const evaluate = (path, token, headers = {}) =>
   });
 
 /** startApplication runs the Node SDK in a process of its own, and returns when the server lists it. */
-async function startApplication(t, application) {
-  const options = JSON.stringify({ addr: hoist.url, token: hoist.backend, application, instance: "pod-1" });
+async function startApplication(t, application, server = hoist, addr = server.url) {
+  const options = JSON.stringify({ addr, token: server.backend, application, instance: "pod-1" });
   const code = `import { Client } from "${new URL("../../../sdk/node/dist/src/index.js", import.meta.url)}";
     const flags = await Client.open(${options});
     await flags.flush();
@@ -54,7 +55,7 @@ async function startApplication(t, application) {
   t.after(() => (child.kill("SIGCONT"), child.stdin.end(), exited));
   await Promise.race([once(child.stdout, "data"), exited.then(() => assert.fail("the application did not start; run make package-node"))]);
   await eventually(application, async () =>
-    (await hoist.call("DeliveryService/ListClients", { environment: "dev" })).clients?.some((c) => c.application === application),
+    (await server.call("DeliveryService/ListClients", { environment: "dev" })).clients?.some((c) => c.application === application),
   );
   return child;
 }
@@ -90,6 +91,30 @@ test("Kill shows the clients that lag on a phone, and confirms only when they ha
   await page.goto(`${hoist.url}/ui/?env=dev&flag=search`);
   await banner.getByText("it has reached 1 of 2 clients").waitFor();
   frozen.kill("SIGCONT");
+  await banner.getByText("All servers and 2 clients have the kill.").waitFor();
+});
+
+test("Kill is confirmed only when it has passed through an edge to its application", async (t) => {
+  const server = await startDevServer({ flags: [booleanFlag("checkout")] });
+  const { secret } = await server.call("TokenService/Create", { kind: "edg", environments: ["dev"] });
+  const directory = makeTempDir();
+  const edge = spawn(binary, ["edge", "--upstream", server.url, "--data-dir", directory, "--http", "127.0.0.1:0", "--stop-with-stdin"], {
+    env: { HOME: directory, HOIST_TOKEN: secret },
+    stdio: ["pipe", "pipe", "ignore"],
+  });
+  const [line] = await once(createInterface({ input: edge.stdout }), "line");
+  const starting = startApplication(t, "shop", server, `http://${/127\.0\.0\.1:\d+/.exec(line)[0]}`);
+  t.after(() => (edge.kill("SIGCONT"), edge.stdin.end(), server.stop()));
+  await starting;
+
+  const { page } = await visit(t, browser, server.url, server.admin, "?env=dev");
+  edge.kill("SIGSTOP");
+  await page.getByRole("button", { name: "Kill checkout" }).press("Enter");
+  await typeInto(page.getByLabel("Reason"), "errors");
+  await page.keyboard.press("Enter");
+  const banner = page.getByRole("region", { name: "Delivery of the kill" });
+  await banner.getByText("Delivery is not confirmed yet: it has reached 0 of 2 clients").waitFor();
+  edge.kill("SIGCONT");
   await banner.getByText("All servers and 2 clients have the kill.").waitFor();
 });
 

@@ -164,3 +164,24 @@ for (const mode of modes) {
     });
   });
 }
+
+test("Stale: lists the server's verdict once a flag has not changed for the whole period", async (t) => {
+  const flags = [
+    { key: "released", type: "boolean", enabled: true, default: "on" },
+    { key: "kept", type: "boolean", enabled: true, default: "on", tags: ["permanent"] },
+  ];
+  const hoist = await startDevServer({ flags });
+  t.after(() => hoist.stop());
+  const { page } = await visit(t, browser, hoist.url, hoist.admin, "?env=dev");
+  await page.getByLabel("Filter by status").selectOption({ label: "Stale (0)" });
+  // The server's clock cannot be advanced. This option gives the verdicts that follow after 30 days without a change.
+  await page.route("**/hoist.v1.FlagService/Stale", (route) =>
+    route.continue({ postData: { ...route.request().postDataJSON(), includeRecent: true } }),
+  );
+  await page.reload();
+  await page
+    .getByRole("row", { name: /released/ })
+    .getByText(/^(Constant|Unused): /)
+    .waitFor();
+  assert.equal(await page.getByRole("row", { name: /kept/ }).count(), 0);
+});

@@ -1,7 +1,7 @@
 // Save can always be reached, and no control claims to stop a write that was sent.
 import assert from "node:assert/strict";
 import { after, before, test } from "node:test";
-import { addSegmentKeys, browser, startDevServer, visit } from "./harness.mjs";
+import { addSegmentKeys, browser, eventually, startDevServer, visit } from "./harness.mjs";
 import { typeInto } from "./typing.mjs";
 
 const variants = [
@@ -113,4 +113,20 @@ test("Save: can be reached while typing at 200 % and 400 % zoom, and the bars le
       );
     assert.ok(covered <= (2 * height) / 3, `the bars cover ${covered} of ${height} pixels`);
   }
+});
+
+test("draft: the bar does not cover the field whose edit has opened it", async (t) => {
+  const split = { weights: ["on", "off"].map((variant) => ({ variant, weight: 50_000 })) };
+  await hoist.call("FlagService/Put", { environment: "dev", flag: { ...flag("halved"), default: { split } } });
+  const page = await open(t, "flag=halved");
+  await page.getByRole("button", { name: "Edit the percentages" }).click();
+  const percentage = page.getByLabel("Percentage of on", { exact: true });
+  const { y, height } = await percentage.boundingBox();
+  await page.setViewportSize({ width: 1280, height: Math.ceil(y + height) + 40 });
+  await percentage.fill("30");
+  await page.locator(".draft-bar .effect").waitFor();
+  await eventually("the field is above the bar", async () => {
+    const [field, bar] = [await percentage.boundingBox(), await page.locator(".draft-bar").boundingBox()];
+    return field.y + field.height <= bar.y;
+  });
 });

@@ -48,8 +48,9 @@ export function timingProblem(env: string, draft: Draft): string {
     : "";
 }
 
-function writeEdit(environment: string, draft: Draft, options: WriteOptionsJson, proposal: Proposal) {
+function writeEdit(environment: string, draft: Draft, given: WriteOptionsJson, proposal: Proposal) {
   const startAt = startOf(draft.later);
+  const options = { ...given, guard: needsSchedules(draft) ? undefined : draft.guard };
   return onlySwitches(draft)
     ? writeAt(startAt, "FlagService/SetEnabled", { environment, key: draft.flag.key, enabled: draft.switched, write: options }, proposal)
     : writeAt(

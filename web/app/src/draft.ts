@@ -46,6 +46,8 @@ export interface Draft extends Timing {
   error?: string;
   /** The audit comment. */
   comment?: string;
+  /** The duration of the edit's guard, or "off". Without it, the environment's default applies. */
+  guard?: string;
   request?: EditedRequest;
   /** The new position of the targeting switch. It can equal the saved definition, if a schedule holds the switch in the other position. */
   switched?: boolean;

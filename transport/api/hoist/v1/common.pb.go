@@ -419,6 +419,8 @@ type Receipt struct {
 	DryRun bool `protobuf:"varint,7,opt,name=dry_run,json=dryRun,proto3" json:"dry_run,omitempty"`
 	// ID of the guard that the write started, if any.
 	GuardId string `protobuf:"bytes,30,opt,name=guard_id,json=guardId,proto3" json:"guard_id,omitempty"`
+	// In a dry run: the duration of the guard that the write would start, such as 15m0s. Empty if it would start none.
+	GuardDuration string `protobuf:"bytes,32,opt,name=guard_duration,json=guardDuration,proto3" json:"guard_duration,omitempty"`
 	// Set if a write that would have been guarded changed nothing: the last guards of its objects that are running or did not pass.
 	EarlierGuardIds []string `protobuf:"bytes,31,rep,name=earlier_guard_ids,json=earlierGuardIds,proto3" json:"earlier_guard_ids,omitempty"`
 	// ID of the change request that holds the write, if the write options requested one.
@@ -522,6 +524,13 @@ func (x *Receipt) GetDryRun() bool {
 func (x *Receipt) GetGuardId() string {
 	if x != nil {
 		return x.GuardId
+	}
+	return ""
+}
+
+func (x *Receipt) GetGuardDuration() string {
+	if x != nil {
+		return x.GuardDuration
 	}
 	return ""
 }
@@ -1540,7 +1549,7 @@ const file_hoist_v1_common_proto_rawDesc = "" +
 	"\bPosition\x12\x14\n" +
 	"\x05epoch\x18\x01 \x01(\tR\x05epoch\x12\x1a\n" +
 	"\brevision\x18\x02 \x01(\x04R\brevision\x12\x15\n" +
-	"\x06age_ms\x18\x03 \x01(\x03R\x05ageMs\"\xce\x03\n" +
+	"\x06age_ms\x18\x03 \x01(\x03R\x05ageMs\"\xf5\x03\n" +
 	"\aReceipt\x12\x14\n" +
 	"\x05epoch\x18\x01 \x01(\tR\x05epoch\x12\x1a\n" +
 	"\brevision\x18\x02 \x01(\x04R\brevision\x12'\n" +
@@ -1550,7 +1559,8 @@ const file_hoist_v1_common_proto_rawDesc = "" +
 	"\n" +
 	"request_id\x18\x06 \x01(\tR\trequestId\x12\x17\n" +
 	"\adry_run\x18\a \x01(\bR\x06dryRun\x12\x19\n" +
-	"\bguard_id\x18\x1e \x01(\tR\aguardId\x12*\n" +
+	"\bguard_id\x18\x1e \x01(\tR\aguardId\x12%\n" +
+	"\x0eguard_duration\x18  \x01(\tR\rguardDuration\x12*\n" +
 	"\x11earlier_guard_ids\x18\x1f \x03(\tR\x0fearlierGuardIds\x12\x1b\n" +
 	"\tchange_id\x18\f \x01(\tR\bchangeId\x12\x14\n" +
 	"\x05items\x18\r \x01(\rR\x05items\x12\x1a\n" +

@@ -47,10 +47,10 @@ export function Target({ row, tokens }: { row: AuditRowJson; tokens?: ReadonlyMa
 }
 
 /** VersionDiff shows the version of a flag or segment that an event wrote, compared with the version before it. */
-function VersionDiff({ object, row }: { object: ObjectRef; row: AuditRowJson }) {
+export function VersionDiff({ object, row }: { object: ObjectRef; row: AuditRowJson }) {
   const versions = useLoaded(
     async () => (await loadVersions(object, 2, row.revision)).map((v) => ({ revision: v.revision, definition: decodeRecord(v.record) })),
-    row.seq ?? "",
+    `${object.kind}/${object.key}@${row.revision}`,
   );
   const [written, previous] = versions.data ?? [];
   if (!versions.data) {

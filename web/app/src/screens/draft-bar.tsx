@@ -10,12 +10,27 @@ import { describeWarning } from "../problems";
 import { failedBefore } from "../risk";
 import { FailedBefore } from "./effect";
 
+/** uncoverFocus scrolls the field that the user is typing in out from under the bar. */
+function uncoverFocus(bar: HTMLElement | null) {
+  const field = document.activeElement;
+  if (!bar || !field?.matches("input, textarea, select") || bar.closest("section")?.contains(field)) {
+    return;
+  }
+  const { top, bottom } = field.getBoundingClientRect();
+  if (bottom > bar.getBoundingClientRect().top && top < innerHeight) {
+    field.scrollIntoView({ block: "nearest" });
+  }
+}
+
 /** usePublishedHeight sets a CSS variable to the element's height, so that the page and the toasts can keep clear of it. */
 function usePublishedHeight(variable: string) {
   const element = useRef<HTMLDivElement>(null);
   useLayoutEffect(() => {
     const { style } = document.documentElement;
-    const publish = () => style.setProperty(variable, `${element.current?.offsetHeight ?? 0}px`);
+    const publish = () => {
+      style.setProperty(variable, `${element.current?.offsetHeight ?? 0}px`);
+      uncoverFocus(element.current);
+    };
     const observer = new ResizeObserver(publish);
     publish();
     if (element.current) {

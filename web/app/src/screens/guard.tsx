@@ -5,16 +5,24 @@ import { actorName, When } from "../parts/basics";
 import { ErrorMessage } from "../parts/fields";
 import { Skeleton } from "../parts/skeleton";
 import { usePolled } from "../polled";
+import { VersionDiff } from "./audit-event";
+import { definitionKind } from "./differences";
 import { CancelGuard, guardOutcome, guardSubject, isCritical, NextStep, ResolveGuard } from "./guards";
 import { Metric } from "./metric";
 import { joinMeasurements } from "./rollout-series";
 
-function ChangedObject({ env, name }: { env: string; name: string }) {
+/** The number of objects whose edits are shown. */
+const maxDiffs = 5;
+
+/** ChangedObject names an object of the write. With the write's revision, it also shows the edit. */
+function ChangedObject({ env, name, revision }: { env: string; name: string; revision?: string }) {
   const [kind = "", key = ""] = name.split("/");
+  const definition = definitionKind(kind);
   const to = kind === "segment" ? { at: "segments", segment: key } : kind === "flag" || kind === "config" ? { flag: key } : undefined;
   return (
     <li>
       {kind} {to ? <a href={screen({ env, ...to })}>{key}</a> : key}
+      {definition && revision && <VersionDiff object={{ kind: definition, env, key }} row={{ revision }} />}
     </li>
   );
 }
@@ -83,8 +91,8 @@ export function Guard() {
         <section class="stack" aria-labelledby="objects">
           <h2 id="objects">Changed objects</h2>
           <ul class="stack">
-            {objects.map((name) => (
-              <ChangedObject key={name} env={env} name={name} />
+            {objects.map((name, i) => (
+              <ChangedObject key={name} env={env} name={name} revision={i < maxDiffs ? g.writeRevision : undefined} />
             ))}
             {objectCount > objects.length && <li class="muted">and {objectCount - objects.length} more</li>}
           </ul>

@@ -266,7 +266,11 @@ function ReviewDetails({ change, promotion, reload }: { change: ChangeJson; prom
               <Icon name="warn" />
               <div>
                 {/* An effect of one sentence already states the risk. */}
-                <b class={change.effect?.rows?.length === 1 ? "hide" : undefined}>This request will {risk.toLowerCase()}.</b>
+                <b class={change.effect?.rows?.length === 1 ? "hide" : undefined}>
+                  {change.revertedPromotionId
+                    ? "Users get back what they had before the promotion."
+                    : `This request will ${risk.toLowerCase()}.`}
+                </b>
                 {effect}
               </div>
             </div>

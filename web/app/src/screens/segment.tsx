@@ -30,6 +30,7 @@ import { environment, currentEnv } from "../store";
 import { segmentTitle } from "../titles";
 import { isProtected, reportWriteAt, showProposal } from "../write";
 import { DraftBar } from "./draft-bar";
+import { GuardNotice } from "./draft-guard";
 import { effectOf, PreviewedEffect, usePreview, withoutStale } from "./effect";
 import { SegmentHistory } from "./history";
 import { MergeNotice } from "./merge-notice";
@@ -87,7 +88,8 @@ function useDraftEffect(planned: SegmentWrite | undefined) {
   const waits = requested !== planned && (planned?.keyCount ?? 0) > maxPreviewedKeys;
   const preview = usePreview(async () => {
     const written = waits ? undefined : await planned?.send({ dryRun: true }, "Dry run");
-    return written && { effect: effectOf(written).effect, warnings: warningsOf(written.receipt), proposed: written.proposed };
+    const { receipt, proposed } = written ?? {};
+    return written && { effect: effectOf(written).effect, warnings: warningsOf(receipt), proposed, guard: receipt?.guardDuration };
   }, [planned, waits]);
   return { preview, request: waits ? () => setRequested(planned) : undefined };
 }
@@ -334,6 +336,11 @@ function SegmentEditor({ env, segmentKey: key }: { env: string; segmentKey: stri
           )}
           notices={
             <>
+              {preview.data?.guard && (
+                <ul class="facts">
+                  <GuardNotice length={preview.data.guard} />
+                </ul>
+              )}
               {overtaken && (
                 <MergeNotice
                   key={state.revision}

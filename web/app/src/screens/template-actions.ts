@@ -1,5 +1,5 @@
 // Writes of plan templates. Where the policy requires it, they open a change request.
-import { writeWarnings, api } from "../api";
+import { writeWarnings, api, ApiError } from "../api";
 import type { ReceiptJson } from "../api/hoist/v1/common_pb";
 import type { PutTemplateRequestJson, TemplateJson } from "../api/hoist/v1/template_pb";
 import { navigate, screen } from "../address";
@@ -75,7 +75,11 @@ export function deleteTemplate(env: string, template: TemplateJson): void {
           "TemplateService/Delete",
           { environment: env, key, write: { expectedRevision: shown.revision } },
           `Delete template ${key}`,
-        ),
+        ).catch((e: unknown) => {
+          const isGuarding = e instanceof ApiError && e.problems.some((p) => p.code === "policy.guard");
+          const remedy = "First choose another guard template, or turn the default guard off, in the environment's policy.";
+          throw isGuarding ? new Error(`The guards of ${env} use this template. ${remedy}`) : e;
+        }),
         `Deleted: template ${key}`,
       );
       navigate(screen(review ? { review } : { at: "templates" }));

@@ -6,7 +6,7 @@ import type { FlagStateJson } from "../api/hoist/v1/flag_pb";
 import { summarizeDiff } from "../diff";
 import { type Draft, keepDraft, same, withTitle } from "../draft";
 import { draftProblems } from "../draft-edits";
-import { definitionOf } from "../draft-schedules";
+import { definitionOf, needsSchedules } from "../draft-schedules";
 import { mergeFlag } from "../merge";
 import { describeProblems, mistakesIn } from "../mistakes";
 import { authorNames } from "../parts/attribution";
@@ -20,6 +20,7 @@ import { effectOf, type Preview, PreviewedEffect, usePreview, withoutStale } fro
 import { affectedText, Impact, useImpactPreview } from "./impact";
 import { EditedRequestFields } from "./edited-request";
 import { cancelsRequest, dryRunDraft, timingProblem } from "../draft-save";
+import { GuardField, GuardNotice } from "./draft-guard";
 import { ReachNotice } from "./draft-reach";
 import { DraftTiming } from "./draft-timing";
 
@@ -136,12 +137,20 @@ export function Unsaved({ env, state, draft, check, busy, save }: UnsavedProps) 
           <>
             <Diff kind="flag" before={draft.base.flag} after={flag} />
             {impact && <Impact flag={flag} answer={impact} />}
+            {!needsSchedules(draft) && (
+              <GuardField
+                value={draft.guard}
+                error={withoutStale(check).error}
+                change={(guard) => keepDraft(env, key, { ...draft, guard, error: undefined })}
+              />
+            )}
           </>
         )}
         notices={
           <>
             <ul class="facts">
               <ReachNotice env={env} state={state} draft={draft} />
+              <GuardNotice length={check.data?.receipt?.guardDuration} />
               {draft.mergeNote && <Fact icon="person">{draft.mergeNote}</Fact>}
               {(draft.replaces || cancelsRequest(draft)) && <Fact icon="clock">This draft cancels and replaces the planned change.</Fact>}
               {draft.base.flag?.clientVisible && !flag.clientVisible && (

@@ -1,1 +1,0 @@
-import{b as o,c as r}from"./chunk-5YXEO7Q4.js";import"./chunk-5JN4SXUO.js";import"./chunk-N2RPOZSA.js";import"./chunk-AOO47I2M.js";import"./chunk-4XC63CMS.js";import"./chunk-NM76RDCI.js";import"./chunk-ZB4TUDSB.js";import"./chunk-UQVJ3SMB.js";import"./chunk-QCJTVIP5.js";import"./chunk-XMHA3LOW.js";export{r as Experiment,o as State};

@@ -1,1 +1,0 @@
-import{a as o,b as r}from"./chunk-TKAJKXKD.js";import"./chunk-3IHRUMAT.js";import"./chunk-NM76RDCI.js";import"./chunk-CZ273DEH.js";import"./chunk-GA5DTUJV.js";import"./chunk-ZB4TUDSB.js";import"./chunk-UQVJ3SMB.js";import"./chunk-QCJTVIP5.js";import"./chunk-XMHA3LOW.js";export{r as ReviewActions,o as confirmCancel};

@@ -1,1 +1,0 @@
-import{a as o,b as r,c as m}from"./chunk-CZ273DEH.js";import"./chunk-GA5DTUJV.js";import"./chunk-ZB4TUDSB.js";import"./chunk-UQVJ3SMB.js";import"./chunk-QCJTVIP5.js";import"./chunk-XMHA3LOW.js";export{o as editActions,r as editAlternative,m as unblockActions};

@@ -499,7 +499,7 @@ $(GROWTHBOOK_JAVA):
 bench-java: build package-java $(GROWTHBOOK_JAVA) ## Time the Java SDK with JMH beside those of LaunchDarkly, Unleash and GrowthBook, in about three minutes
 	cd bench/java && $(MVN) -Dhoist.version=$$(../../tools/version.sh maven) package && HOIST_BINARY=$(abspath $(BIN)) java -cp 'target/classes:target/lib/*' com.github.hoistflags.bench.Main $(JMH)
 
-sizing: build ## Measure large installations and write their table in docs/reference/benchmarks.md
+sizing: build ## Measure large installations and write their table in bench/README.md
 	cd bench && $(GO) run ./tables -hoist ../$(BIN) -doc ../docs/reference/benchmarks.md -only growth
 
 .PHONY: bench-reports

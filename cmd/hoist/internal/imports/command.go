@@ -77,7 +77,7 @@ Importing again applies the changes since the last import, like "hoist apply". T
 		"import only this FeatureFlag or ConfigMap file of a Kubernetes manifest: [NAMESPACE/]NAME[/FILE]")
 	f.StringVar(&j.owner, "owner", "", "owner of the imported flags and segments that have none yet")
 	f.BoolVar(&j.skipInvalid, "skip-invalid", false, "skip items that cannot be imported")
-	f.BoolVar(&j.prune, "prune", false, "delete all objects of the environment that are not in the import")
+	f.BoolVar(&j.prune, "prune", false, "delete the objects of earlier imports that this one lacks; with --force, all that it lacks")
 	f.BoolVar(&j.force, "force", false, "also overwrite flags that were not imported, and changes made by a rollout or schedule")
 	f.StringVar(&j.contexts, "compare", "", "file with one context or recorded result per line, or - for standard input")
 	f.StringVar(&j.listen, "listen", "", "compare the lines that running services post to this address, such as 127.0.0.1:4780")

@@ -91,7 +91,8 @@ func TestManual_LinksResolveAndLinesFit(t *testing.T) {
 				path = filepath.ToSlash(filepath.Join(filepath.Dir(page), target))
 			}
 			_, statErr := os.Stat(repositoryRoot + path)
-			if statErr != nil || anchor != "" && !slices.Contains(headingAnchors(pages[path]), anchor) {
+			linked, _ := os.ReadFile(repositoryRoot + path) // a folder has no anchors
+			if statErr != nil || anchor != "" && !slices.Contains(headingAnchors(string(linked)), anchor) {
 				t.Errorf("%s: broken link %s", page, match[1])
 			}
 		}

@@ -226,6 +226,12 @@ func normalizeResponse(t *testing.T, e writeRequest, got apitest.Response) (whol
 		delete(m, "nextPurpose")
 		delete(m, "writtenFlags")
 	}
+	items, _ := objectField(whole, "change")["items"].([]any)
+	for _, item := range items { // an open request is also compared with the definitions as they are now
+		for _, name := range []string{"beforeStart", "afterStart", "lines"} {
+			delete(item.(map[string]any), name)
+		}
+	}
 	if strings.Contains(e.path, "ollout") {
 		delete(whole, "rollout") // rollouts advance on their own
 	}

@@ -41,7 +41,8 @@ var rolloutMetrics = []rolloutMetric{
 func (l *closedLoop) releaseWithRollout(m rolloutMetric) {
 	const candidate = "checkout-1"
 	l.mustRunCommand(l.ci, "apply", l.writeFile("flags.yaml", firstCommit().renderFile()))
-	l.mustRunCommand(l.operator, "metric", "put", "errors", "--event", "error", "--good", "down", "--window", "10s", "--margin", "20")
+	l.mustRunCommand(l.operator, "metric", "put", "errors", "--event", "error", "--good", "down", "--window", "10s", "--margin", "20",
+		"--from", "any") // the edge has no authentication
 	l.startTraffic(m.users, m.usersPerSecond)
 	plan := l.writeFile("plan.yaml", fmt.Sprintf(`{name: release, flag: checkout, target: {variant: %s},
   steps: [{setWeight: 20}, {hold: %s}, {setWeight: 50}, {hold: %[2]s}],

@@ -170,3 +170,24 @@ func TestRetention_ReachesNewServersAndBackups_Long(t *testing.T) {
 	got, _ := verifyAndReadArchive(t, joined.AuditArchive())
 	require.Equal(t, want.Expired, got.Expired)
 }
+
+func TestReadBackupForPreview_DropsOnlyHistories(t *testing.T) {
+	source, store := openNode(t, cluster.Config{})
+	writeAuditEvents(t, source, 3*400)
+	_, file, err := source.Backup()
+	require.NoError(t, err)
+	_, preview, err := cluster.ReadBackupForPreview(file)
+	require.NoError(t, err)
+	whole, _ := store.State().Environment("default", "dev")
+	env, _ := preview.Environment("default", "dev")
+	require.Equal(t, whole.Flags(), env.Flags())
+	require.Equal(t, store.State().Size(), preview.Size())
+	require.Len(t, whole.History(model.ObjectFlag, "f0"), 3)
+	require.Len(t, env.History(model.ObjectFlag, "f0"), 1)
+
+	file[len(file)/2] ^= 1
+	_, _, err = cluster.ReadBackupForPreview(file)
+	require.ErrorContains(t, err, "truncated or modified")
+	_, err = cluster.CheckBackup(file)
+	require.ErrorContains(t, err, "truncated or modified")
+}

@@ -3,11 +3,13 @@ package cluster
 import (
 	"bufio"
 	"bytes"
+	"cmp"
 	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
 	"math"
+	"slices"
 
 	"github.com/hoistflags/hoist/fsm"
 	"github.com/hoistflags/hoist/fsm/model"
@@ -92,6 +94,43 @@ func ReadBackup(file []byte) (Manifest, *fsm.State, error) {
 		return Manifest{}, nil, err
 	}
 	return b.manifest, state, nil
+}
+
+// ReadBackupForPreview is ReadBackup in a fraction of the memory. The state lacks the earlier versions of flags, unless a running guard
+// may need them.
+func ReadBackupForPreview(file []byte) (Manifest, *fsm.State, error) {
+	b, err := splitBackup(sectionOf(file))
+	if err != nil {
+		return Manifest{}, nil, err
+	}
+	state := fsm.NewStore().State()
+	err = readCompressed(fromStart(b.state), func(plain io.Reader) error {
+		loaded, err := fsm.LoadWithoutHistories(plain)
+		state = cmp.Or(loaded, state)
+		return err
+	})
+	if err := b.checkState(state.DomainHash(), err); err != nil {
+		return Manifest{}, nil, err
+	}
+	if hasRunningGuards(state) {
+		state, err = b.load()
+	}
+	return b.manifest, state, err
+}
+
+func hasRunningGuards(state *fsm.State) bool {
+	return slices.ContainsFunc(state.Tenants(), func(tenant string) bool {
+		return slices.ContainsFunc(state.Environments(tenant), func(e *fsm.Environment) bool { return len(e.RunningGuards()) > 0 })
+	})
+}
+
+// CheckBackup checks a backup against its manifest, and decodes every record without building the state.
+func CheckBackup(file []byte) (Manifest, error) {
+	b, err := splitBackup(sectionOf(file))
+	if err == nil {
+		_, err = b.measure()
+	}
+	return b.manifest, err
 }
 
 func sectionOf(file []byte) *io.SectionReader {

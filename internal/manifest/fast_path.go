@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"runtime"
 	"slices"
+	"strings"
 	"sync"
 	"unicode/utf8"
 
@@ -27,15 +28,25 @@ type listItem struct {
 	start position // at its opening brace
 	text  []byte
 
+	key string // set unless the item has only a node
+
 	// Parsing sets one of these, or none if the item cannot be parsed in isolation.
 	flag    *evaluator.Flag
 	segment *evaluator.Segment
 	node    *yaml.Node
+	excess  evaluator.Problems // the limits that a large item exceeds
+}
+
+// largeItemBytes is the size from which an item that exceeds a limit is reported at its start. Its nodes would take a hundred times that.
+const largeItemBytes = 1 << 20
+
+func (it listItem) isParsed() bool {
+	return it.flag != nil || it.segment != nil || it.node != nil || it.excess != nil
 }
 
 // parseFastPath parses a source item by item. If it returns false, it has added nothing and the library must parse the whole source.
 func (p *parser) parseFastPath(data []byte) bool {
-	if !bytes.HasPrefix(bytes.TrimLeft(data, " \r\n"), []byte("{")) || !isPrintable(data) {
+	if !isJSONSyntax(data) || !isPrintable(data) {
 		return false
 	}
 	if bytes.IndexByte(data, '\r') >= 0 {
@@ -49,13 +60,15 @@ func (p *parser) parseFastPath(data []byte) bool {
 	p.content.StatesTemplates = p.content.StatesTemplates || slices.Contains(lists, model.ObjectTemplate)
 	p.objects = slices.Grow(p.objects, len(items))
 	for _, it := range items {
-		o := parsedObject{file: p.file, kind: it.kind, position: it.start}
+		o := parsedObject{file: p.file, kind: it.kind, key: it.key, position: it.start}
 		switch {
+		case len(it.excess) > 0:
+			for _, problem := range it.excess {
+				p.addError(it.start, o.name(), problem.Field, problem.Code, "%s", problem.Text())
+			}
 		case it.flag != nil:
-			o.key = it.flag.Key
 			p.addDefinition(o, it.flag, nil)
 		case it.segment != nil:
-			o.key = it.segment.Key
 			p.addDefinition(o, nil, it.segment)
 		default:
 			o.key, o.node, o.position = keyOf(it.node, it.index), it.node, nodePosition(it.node)
@@ -94,27 +107,41 @@ func readItems(items []listItem) bool {
 		})
 	}
 	all.Wait()
-	return !slices.ContainsFunc(items, func(it listItem) bool { return it.flag == nil && it.segment == nil && it.node == nil })
+	return !slices.ContainsFunc(items, func(it listItem) bool { return !it.isParsed() })
 }
 
-// readPlain accepts a flag or segment that has no findings. Findings need YAML nodes for their positions.
+// readPlain accepts a flag or segment that has no findings, or that is large and exceeds a limit. Other findings need YAML nodes for their
+// positions.
 func (it *listItem) readPlain(reader *jsonReader) bool {
+	var problems evaluator.Problems
 	switch record, ok := reader.readItem(it.text); {
 	case bytes.Contains(record, []byte(`"if":null`)): // checkBlanks reports it
 	case ok && it.kind == model.ObjectFlag:
-		if f, _, err := shortform.DecodeFlag(record); err == nil && len(f.Check()) == 0 && len(lint.Flag(f)) == 0 {
-			it.flag = f
+		if f, _, err := shortform.DecodeFlag(record); err == nil {
+			if it.key, problems = f.Key, f.Check(); len(problems) == 0 && len(lint.Flag(f)) == 0 {
+				it.flag = f
+			}
 		}
 	case ok && it.kind == model.ObjectSegment:
-		if s, err := evaluator.DecodeSegment(record); err == nil && len(s.Check()) == 0 && len(lint.Segment(s)) == 0 {
-			it.segment = s
+		if s, err := evaluator.DecodeSegment(record); err == nil {
+			if it.key, problems = s.Key, s.Check(); len(problems) == 0 && len(lint.Segment(s)) == 0 {
+				it.segment = s
+			}
 		}
 	}
-	return it.flag != nil || it.segment != nil
+	for _, problem := range problems {
+		if len(it.text) >= largeItemBytes && strings.HasSuffix(problem.Code, ".many") {
+			it.excess = append(it.excess, problem)
+		}
+	}
+	return it.isParsed()
 }
 
 // readNodes parses this item alone with the YAML library.
 func (it *listItem) readNodes() bool {
+	if _, fits := memoryForNodes(it.text); !fits {
+		return false
+	}
 	var document yaml.Node
 	standalone := slices.Concat([]byte("{list: [\n"), jsonAsYAML(it.text), []byte("]}"))
 	if yaml.Load(standalone, &document) != nil {

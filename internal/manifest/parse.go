@@ -105,6 +105,11 @@ func (p *parser) parseSource(s Source) {
 	if !p.keepNodes && p.parseFastPath(s.Data) {
 		return
 	}
+	if need, fits := memoryForNodes(s.Data); !fits {
+		p.addError(position{}, "", "", "yaml.memory", "reading the file needs about %d MiB of memory, and the limit is %d MiB; "+
+			"raise the memory limit, or set long lists of keys with hoist segment set --keys-from", need>>20, memoryLimit()>>20)
+		return
+	}
 	data := jsonAsYAML(s.Data)
 	loader, err := yaml.NewLoader(bytes.NewReader(data))
 	if err != nil {

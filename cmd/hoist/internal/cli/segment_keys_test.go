@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"net/http"
 	"os"
+	"runtime/debug"
 	"strings"
 	"testing"
 
@@ -129,4 +130,12 @@ func TestSegmentKeys_ReportsLikelyMistakes(t *testing.T) {
 		`1 of the keys to remove are not in the include list, such as "1"`)
 	require.NotContains(t, runHoist(t, "segment", "remove", "beta", "001").Stderr, "warning")
 	require.Contains(t, runHoist(t, "segment", "add", "beta", first).Stderr, "is used as a key")
+}
+
+// The test is not parallel, because the memory limit is global.
+func TestSegmentKeys_RejectsFileThatExceedsTheMemory(t *testing.T) {
+	startDevServer(t)
+	file := writeTempFile(t, "keys.txt", strings.Repeat("user-1\n", 6<<20))
+	defer debug.SetMemoryLimit(debug.SetMemoryLimit(200 << 20))
+	mustFail(t, failure.ExitFailed, "larger than the 40 MiB that fit into the memory limit", "segment", "set", "beta", "--keys-from", file)
 }

@@ -57,6 +57,14 @@ func tuneRuntime(gcPercent int, log *slog.Logger) {
 	}
 }
 
+// LimitMemoryToContainer makes any command collect garbage before its container's memory runs out. It does nothing if that is not known.
+func LimitMemoryToContainer() {
+	noMachine := func() (uint64, error) { return 0, nil }
+	if limit, _, _ := defaultMemoryLimit(memlimit.FromCgroup, noMachine); limit > 0 && os.Getenv("GOMEMLIMIT") == "" {
+		debug.SetMemoryLimit(limit)
+	}
+}
+
 // defaultMemoryLimit derives Go's memory limit from the container's memory, or else from the machine's. It returns 0 if both are unknown.
 // With an error about the container, it still returns the limit for the machine.
 func defaultMemoryLimit(container, machine memlimit.Provider) (limit int64, source quota.Source, err error) {

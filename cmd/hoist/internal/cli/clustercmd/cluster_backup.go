@@ -14,7 +14,6 @@ import (
 	"github.com/hoistflags/hoist/cmd/hoist/internal/command"
 	"github.com/hoistflags/hoist/cmd/hoist/internal/failure"
 	"github.com/hoistflags/hoist/cmd/hoist/internal/remote"
-	"github.com/hoistflags/hoist/fsm"
 	"github.com/hoistflags/hoist/fsm/replay/duration"
 	hoistv1 "github.com/hoistflags/hoist/transport/api/hoist/v1"
 )
@@ -42,7 +41,7 @@ If FILE is -, the backup goes to standard output and the messages to standard er
 		}
 		warnOfBypass(a, view)
 		defer a.Progress("downloading the backup")()
-		file, m, _, err := downloadCurrentBackup(ctx, view)
+		file, m, err := downloadCurrentBackup(ctx, view, cluster.CheckBackup)
 		if err != nil {
 			return err
 		}
@@ -84,25 +83,27 @@ func backupTransferCommand(
 	return c
 }
 
-// downloadCurrentBackup fetches and validates a backup. An HTTP load balancer chooses a server for each request, so a stale backup is
-// fetched again if a current server exists.
-func downloadCurrentBackup(ctx context.Context, view remote.ClusterView) (file []byte, m cluster.Manifest, state *fsm.State, err error) {
+// downloadCurrentBackup fetches a backup and validates it with read. An HTTP load balancer chooses a server for each request, so a stale
+// backup is fetched again if a current server exists.
+func downloadCurrentBackup(
+	ctx context.Context, view remote.ClusterView, read func([]byte) (cluster.Manifest, error),
+) (file []byte, m cluster.Manifest, err error) {
 	const attempts = 8
 	for range attempts {
 		file, err = downloadBackup(ctx, view.Node)
 		if err != nil {
-			return nil, m, nil, err
+			return nil, m, err
 		}
-		m, state, err = cluster.ReadBackup(file)
+		m, err = read(file)
 		if err != nil {
-			return nil, m, nil, fmt.Errorf("the downloaded backup is invalid: %w", err)
+			return nil, m, fmt.Errorf("the downloaded backup is invalid: %w", err)
 		}
 		if m.AgeMS <= remote.StaleAfter.Milliseconds() || !view.IsCurrent() {
 			break
 		}
 		view.Node.NextServer()
 	}
-	return file, m, state, nil
+	return file, m, nil
 }
 
 // downloadBackup fetches a backup from the first available server.

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"io"
 	"os"
+	"runtime/debug"
 	"slices"
 	"strings"
 	"sync"
@@ -30,6 +31,7 @@ step, or none.`
 
 const (
 	maxKeyFile           = 512 << 20
+	keyFileMemoryFactor  = 5                      // bytes of memory for each byte of a file, until its keys are sent
 	progressKeyThreshold = 50_000                 // from this many keys on, a write reports progress
 	timeoutPerKey        = 120 * time.Microsecond // added to the default timeout: two minutes for a million keys
 	progressInterval     = 2 * time.Second
@@ -104,12 +106,17 @@ func (k *keyFileOptions) read(cmd *cobra.Command, a *command.App, literal []stri
 		defer file.Close() //nolint:errcheck // read only
 		name, reader = path, file
 	}
-	data, err := io.ReadAll(io.LimitReader(reader, maxKeyFile+1))
+	limit := min(maxKeyFile, debug.SetMemoryLimit(-1)/keyFileMemoryFactor)
+	data, err := io.ReadAll(io.LimitReader(reader, limit+1))
 	if err != nil {
 		return nil, failure.New("another file", "cannot read the keys: %v", err)
 	}
 	if len(data) > maxKeyFile {
 		return nil, failure.New("export only the key column", "%s is larger than %d MiB", name, maxKeyFile>>20)
+	}
+	if int64(len(data)) > limit {
+		return nil, failure.New("export only the key column, or raise the memory limit",
+			"%s is larger than the %d MiB that fit into the memory limit of this process", name, limit>>20)
 	}
 	stop := showProgress(a, "reading "+name)
 	result, err := keyfile.Parse(data, k.options)

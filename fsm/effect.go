@@ -29,6 +29,13 @@ func (e *Environment) EffectAt(revision uint64) *WriteEffect {
 		written: func() ([]string, bool) { return e.nodesWrittenAt(revision) }}
 }
 
+// EffectOnItem is EffectAt for a write of one flag or segment. It shares the decoded flags with State.Decode.
+func (s *State) EffectOnItem(e *Environment, revision uint64, kind model.ObjectKind, key string) *WriteEffect {
+	w := e.EffectAt(revision).Of(kind, key)
+	w.Before.cache, w.After.cache = s, s
+	return w
+}
+
 // EffectBetween returns the effect of the writes that lead from one state of an environment to a later or previewed one.
 func EffectBetween(before, after *Environment) *WriteEffect {
 	return &WriteEffect{

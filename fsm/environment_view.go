@@ -14,6 +14,7 @@ type EnvironmentView struct {
 	revision uint64               // latestRevision for the environment as it is
 	edits    map[string]*itemEdit // the edits of a draft, which take precedence
 	decoded  map[string]*evaluator.Flag
+	cache    *State // its cache has the decoded flags too; may be nil
 
 	// The view of a Fork reads the forked nodes from fork.
 	forked map[string]bool
@@ -46,7 +47,11 @@ func (v *EnvironmentView) Flag(key string) FlagState {
 	}
 	f := v.decoded[key]
 	if f == nil {
-		f = mustDecode(evaluator.FlagOf(version.Record))
+		if record := (&FlagRecord{Record: version.Record}); v.cache != nil {
+			f = v.cache.DecodeAndCache(record)
+		} else {
+			f = record.Flag()
+		}
 		if v.decoded == nil || len(v.decoded) == maxDecodedFlags {
 			v.decoded = map[string]*evaluator.Flag{}
 		}

@@ -45,9 +45,9 @@ func TestRemovals_NamesLostPartsOfWriteAndPreview(t *testing.T) {
 			before := n.devEnv()
 			preview, err := n.store.State().AfterCommands(before, userActor("ann"), []fsm.Command{c.write})
 			require.NoError(t, err)
-			require.Equal(t, c.want, strings.Join(fsm.Removals(before, preview, n.index()+1), "\n"))
+			require.Equal(t, c.want, strings.Join(n.store.State().Removals(before, preview, n.index()+1), "\n"))
 			revision := n.mustValidateAndApply(c.write)
-			require.Equal(t, c.want, strings.Join(fsm.Removals(before, n.devEnv(), revision), "\n"))
+			require.Equal(t, c.want, strings.Join(n.store.State().Removals(before, n.devEnv(), revision), "\n"))
 		})
 	}
 }
@@ -64,7 +64,7 @@ func TestRemovals_DescribesOneWriteAmongSeveral(t *testing.T) {
 	}
 	var got []string
 	for revision := before.Revision() + 1; revision <= n.index(); revision++ {
-		got = append(got, strings.Join(fsm.Removals(before, n.devEnv(), revision), "\n"))
+		got = append(got, strings.Join(n.store.State().Removals(before, n.devEnv(), revision), "\n"))
 	}
 	require.Equal(t, []string{"flag f loses rule a", "flag f loses rule b", "", "", "", ""}, got)
 }
@@ -75,7 +75,7 @@ func TestRemovals_RecreatedSegmentLosesNothing(t *testing.T) {
 	n.mustApply(fsm.DeleteSegment{Scope: dev, Key: "s"})
 	before := n.devEnv()
 	revision := n.mustApply(putSegmentCommand(t, `{"key":"s"}`)).Revision
-	require.Empty(t, fsm.Removals(before, n.devEnv(), revision))
+	require.Empty(t, n.store.State().Removals(before, n.devEnv(), revision))
 }
 
 func TestRemovals_OmitKeysThatEditOfMembersNames(t *testing.T) {
@@ -83,5 +83,5 @@ func TestRemovals_OmitKeysThatEditOfMembersNames(t *testing.T) {
 	n.mustApply(putSegmentCommand(t, `{"key":"s","include":["x","y"]}`))
 	before := n.devEnv()
 	revision := n.mustApply(fsm.EditMembers{Scope: dev, Key: "s", Remove: []string{"x"}}).Revision
-	require.Empty(t, fsm.Removals(before, n.devEnv(), revision))
+	require.Empty(t, n.store.State().Removals(before, n.devEnv(), revision))
 }

@@ -100,21 +100,25 @@ func findUnknownProtoField(m protoreflect.Message) (path string, found bool) {
 		case field.IsMap():
 			if field.MapValue().Message() != nil {
 				value.Map().Range(func(key protoreflect.MapKey, v protoreflect.Value) bool {
-					below, found = findUnknownProtoField(v.Message())
-					below = "/" + key.String() + below
+					if below, found = findUnknownProtoField(v.Message()); found {
+						below = "/" + key.String() + below
+					}
 					return !found
 				})
 			}
 		case field.Message() == nil:
 		case field.IsList():
-			for i := 0; i < value.List().Len() && !found; i++ {
-				below, found = findUnknownProtoField(value.List().Get(i).Message())
-				below = "/" + strconv.Itoa(i) + below
+			for i, list := 0, value.List(); i < list.Len() && !found; i++ {
+				if below, found = findUnknownProtoField(list.Get(i).Message()); found {
+					below = "/" + strconv.Itoa(i) + below
+				}
 			}
 		default:
 			below, found = findUnknownProtoField(value.Message())
 		}
-		path = "/" + field.JSONName() + below
+		if found {
+			path = "/" + field.JSONName() + below
+		}
 		return !found
 	})
 	return path, found

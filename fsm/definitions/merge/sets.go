@@ -66,7 +66,7 @@ func clausesInStoredOrder(clauses, stored []evaluator.Clause) []evaluator.Clause
 		if c.Operator == evaluator.OpIn && len(c.Values) == len(old.Values) &&
 			!slices.EqualFunc(c.Values, old.Values, evaluator.Value.Equal) &&
 			slices.EqualFunc(sortedValues(c.Values), sortedValues(old.Values), evaluator.Value.Equal) {
-			c.Values = old.Values
+			c.Values = slices.Clone(old.Values)
 		}
 	}
 	return ordered

@@ -88,6 +88,12 @@ func Of(state *fsm.State, command fsm.Command) Level {
 	return Ordinary
 }
 
+// MayBeUrgent reports false for an everyday edit whose priority is expensive to determine, and is never Urgent.
+func MayBeUrgent(command fsm.Command) bool {
+	put, ok := command.(fsm.PutFlag)
+	return !ok || put.Flag != nil && !put.Flag.Enabled
+}
+
 // OfProposal is Of for an encoded command. One that cannot be decoded is ordinary; admission rejects it anyway.
 func OfProposal(state *fsm.State, p *fsm.Proposal) Level {
 	command, err := fsm.DecodeCommand(p.Command)

@@ -7,6 +7,7 @@ import (
 
 	"github.com/hoistflags/hoist/fsm"
 	"github.com/hoistflags/hoist/fsm/model"
+	"github.com/hoistflags/hoist/internal/admission/priority"
 	"github.com/hoistflags/hoist/internal/format/phrase"
 )
 
@@ -26,37 +27,48 @@ type Gate struct{ pending atomic.Int64 }
 // Admit returns an error if a proposal would grow the state beyond the quota. Otherwise the caller must call release once, when the
 // proposal has been applied or has failed.
 func (g *Gate) Admit(q Quota, current func() *fsm.State, p *fsm.Proposal) (release func(), err error) {
-	growth := limitedGrowth(q, current(), p)
+	state := current()
+	command, growth := limitedGrowth(q, state, p)
 	if growth <= 0 {
 		return func() {}, nil
 	}
 	// A write is applied before it is released, so reading the state last never misses one.
 	pending := g.pending.Add(growth)
 	release = func() { g.pending.Add(-growth) }
-	if size := current().Size() + pending; q.IsExceededBy(size) {
+	if size := current().Size() + pending; q.IsExceededBy(size) && !isExempt(state, p.Actor, command) {
 		release()
 		return nil, q.writeError(size-growth, size)
 	}
 	return release, nil
 }
 
-// limitedGrowth returns by how much a proposal grows the state, or 0 if the quota does not apply to it.
-func limitedGrowth(q Quota, state *fsm.State, p *fsm.Proposal) int64 {
+// The growth from a small flag is not measured while the quota has ample room, because all writes in flight could not fill that.
+const (
+	smallFlagBytes = 2 << 10
+	ampleRoom      = 512 << 20
+)
+
+// limitedGrowth returns the command of a proposal, and by how much it grows the state. That is 0 if the quota is known not to apply. The
+// exemption of a flag's definition costs more than its growth, so the caller checks it only at the limit.
+func limitedGrowth(q Quota, state *fsm.State, p *fsm.Proposal) (fsm.Command, int64) {
 	if q.Bytes == 0 || fsm.IsStage(p.Command) { // a staged write is checked as a whole, at its commit
-		return 0
+		return nil, 0
 	}
 	command, err := fsm.DecodeCommand(p.Command)
-	if err != nil || isExempt(state, p.Actor, command) { // admission has rejected a command that does not decode
-		return 0
+	if err != nil || priority.MayBeUrgent(command) && isExempt(state, p.Actor, command) { // admission has rejected what does not decode
+		return nil, 0
+	}
+	if _, isFlag := command.(fsm.PutFlag); isFlag && len(p.Command) <= smallFlagBytes && !q.IsExceededBy(state.Size()+ampleRoom) {
+		return nil, 0
 	}
 	if _, isRetry := state.StoredOutcome(p); isRetry {
-		return 0
+		return nil, 0
 	}
 	growth, err := state.Growth(p, command)
 	if err != nil { // the log must store this error for retries
-		return 0
+		return nil, 0
 	}
-	return growth
+	return command, growth
 }
 
 // CheckDryRun returns the error with which the leader would reject a command that turns before into after.

@@ -22,7 +22,7 @@ type attributeUse struct {
 }
 
 // newAttributeUses returns the uses that the write added or changed.
-func newAttributeUses(w Write, written []*fsm.FlagRecord, c *changes) (added []attributeUse) {
+func newAttributeUses(state *fsm.State, w Write, written []*fsm.FlagRecord, c *changes) (added []attributeUse) {
 	add := func(before, after []attributeUse) {
 		for _, u := range after {
 			if !slices.ContainsFunc(before, func(old attributeUse) bool { return old.clause.Equal(u.clause) }) {
@@ -32,7 +32,7 @@ func newAttributeUses(w Write, written []*fsm.FlagRecord, c *changes) (added []a
 	}
 	declared := func(key string) []attributeUse {
 		if old, ok := w.Before.Flag(key); ok {
-			return flagUses(old.Record)
+			return flagUses(state, old.Record)
 		}
 		return nil
 	}
@@ -41,7 +41,7 @@ func newAttributeUses(w Write, written []*fsm.FlagRecord, c *changes) (added []a
 		if old, ok := w.Before.Flag(record.Key); ok && !mayAddUses(old.Record, record.Record) {
 			continue
 		}
-		if uses := flagUses(record.Record); len(uses) > 0 {
+		if uses := flagUses(state, record.Record); len(uses) > 0 {
 			add(declared(record.Key), uses)
 		}
 	}
@@ -50,7 +50,7 @@ func newAttributeUses(w Write, written []*fsm.FlagRecord, c *changes) (added []a
 		record, ok := w.After.Flag(f.Key())
 		old, _, existed := c.before.Flag(f.Key())
 		if ok && existed && f.Constant() == nil && len(w.After.Overrides(f.Key())) > 0 {
-			add(slices.Concat(flagUses(record.Record), flagUses(old.Record())), flagUses(f.Record()))
+			add(slices.Concat(flagUses(state, record.Record), flagUses(state, old.Record())), flagUses(state, f.Record()))
 		}
 	}
 	for _, s := range c.segments {
@@ -70,12 +70,12 @@ func mayAddUses(old, now []byte) bool {
 		bytes.Contains(now, []byte(`"split"`)) && !canonical.SameField(old, now, "default")
 }
 
-func flagUses(record []byte) (uses []attributeUse) {
+func flagUses(state *fsm.State, record []byte) (uses []attributeUse) {
 	if !bytes.Contains(record, []byte(`"attribute"`)) && !bytes.Contains(record, []byte(`"split"`)) {
 		return nil // most flags need no decoding
 	}
-	f, err := evaluator.FlagOf(record)
-	if err != nil || f.Archived { // stored records always decode
+	f := state.Decode(&fsm.FlagRecord{Record: record})
+	if f.Archived {
 		return nil
 	}
 	add := func(part string, clauses []evaluator.Clause, serve *evaluator.Serve) {

@@ -8,9 +8,9 @@ import (
 )
 
 // omissionWarnings names the parts of definitions that the write removed by omitting them.
-func omissionWarnings(w Write) problem.List {
+func omissionWarnings(state *fsm.State, w Write) problem.List {
 	var out findings
-	for _, text := range fsm.Removals(w.Before, w.After, w.Revision) {
+	for _, text := range state.Removals(w.Before, w.After, w.Revision) {
 		out.warnings = append(out.warnings, problem.New(problem.Removed, "%s", text))
 	}
 	return mergeFindings([]findings{out})

@@ -54,7 +54,7 @@ func (checker *Checker) Written(ctx context.Context, state *fsm.State, w Write) 
 // check checks a write against the clients, the trigger tokens and the flags of other teams.
 func (checker *Checker) check(ctx context.Context, state *fsm.State, w Write, committed bool) problem.List {
 	c := w.changes()
-	return slices.Concat(omissionWarnings(w), c.renameWarnings(), c.reusedKeyWarnings(w),
+	return slices.Concat(omissionWarnings(state, w), c.renameWarnings(), c.reusedKeyWarnings(w),
 		checker.checkClients(ctx, state, w, &c, committed), triggerWarnings(state, w, &c), templateWarnings(w), teamWarnings(state, w))
 }
 
@@ -77,7 +77,7 @@ func (checker *Checker) checkClients(ctx context.Context, state *fsm.State, w Wr
 		return checker.readers.get(scope, committed, func() audience { return audienceOf(checker.Clients(ctx, scope)) })
 	}
 	written := w.After.FlagsWrittenAt(w.Revision)
-	uses := sync.OnceValue(func() []attributeUse { return newAttributeUses(w, written, c) })
+	uses := sync.OnceValue(func() []attributeUse { return newAttributeUses(state, w, written, c) })
 	if len(written) > maxPrechecked || len(uses()) > 0 {
 		checks = append(checks, func(ctx context.Context) findings {
 			return checkAttributes(uses, checker.attributes.get(scope, committed, func() *hoistv1.ListUsageResponse {

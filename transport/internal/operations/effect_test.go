@@ -106,3 +106,10 @@ func TestReceiptEffect_IsOmittedOnRequest(t *testing.T) {
 	require.True(t, receipt.GetChanged())
 	require.Nil(t, receipt.GetEffect())
 }
+
+func TestApply_OmitsChangesWithTheEffect(t *testing.T) {
+	t.Parallel()
+	applied := newFixture(t).mustApplyFiles(dev, manifestOfFlags(booleanFlag(t, "pay")), &writeOptions{OmitEffect: true})
+	require.EqualValues(t, 1, applied.GetReceipt().GetItems())
+	require.Empty(t, applied.GetChanges())
+}

@@ -41,7 +41,7 @@ func TestWrite_BoundsAllocations(t *testing.T) {
 		"enable and disable": {410, func(f *fixture, turn int) (*hoistv1.Receipt, error) {
 			return f.Items.SetEnabled(t.Context(), f.request(f.admin), item, new(turn%2 == 1))
 		}},
-		"put of five rules": {1320, func(f *fixture, turn int) (*hoistv1.Receipt, error) {
+		"put of five rules": {1100, func(f *fixture, turn int) (*hoistv1.Receipt, error) {
 			req := f.request(f.admin)
 			req.KnowsDisabledRules = true
 			return f.Items.PutFlag(t.Context(), req, dev, versions[turn%2])

@@ -8,6 +8,7 @@ import (
 	"github.com/hoistflags/hoist/fsm"
 	"github.com/hoistflags/hoist/fsm/model"
 	"github.com/hoistflags/hoist/fsm/replay/routetarget"
+	"github.com/hoistflags/hoist/internal/admission/priority"
 	"github.com/hoistflags/hoist/transport/internal/clients"
 	"github.com/hoistflags/hoist/transport/internal/problem"
 	"github.com/hoistflags/hoist/transport/internal/routekill"
@@ -19,13 +20,16 @@ import (
 func (checker *Checker) deliveryWarnings(w *Write) problem.List {
 	target := w.Target
 	env, ok := w.After.Environment(target.Tenant, target.Environment)
-	if !ok || !w.isStop || w.OpensRequest || w.Options.GetChangeId() != "" {
+	if !ok || w.priority == nil || w.OpensRequest || w.Options.GetChangeId() != "" {
 		return nil
 	}
+	isStop := func() bool { return w.priority() >= priority.Stopping }
 	switch {
-	case target.Object == model.ObjectFlag:
-		return Undelivered(checker.Clients, env, w.revision(), target.Key)
-	case target.Object == model.ObjectRollout || w.Receipt.GetItems() > 0:
+	case target.Object == model.ObjectFlag: // the priority of a definition costs more than the search, which rarely finds anything
+		if warnings := Undelivered(checker.Clients, env, w.revision(), target.Key); len(warnings) > 0 && isStop() {
+			return warnings
+		}
+	case (target.Object == model.ObjectRollout || w.Receipt.GetItems() > 0) && isStop():
 		return Undelivered(checker.Clients, env, w.revision())
 	}
 	return nil

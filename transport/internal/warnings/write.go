@@ -3,6 +3,7 @@ package warnings
 import (
 	"cmp"
 	"slices"
+	"sync"
 	"time"
 
 	"github.com/hoistflags/hoist/fsm"
@@ -48,9 +49,11 @@ type Write struct {
 
 // commandSummary is what only the checks need to know about a command.
 type commandSummary struct {
+	// priority is nil if the command is not known. It keeps the command until its first call, which only one flag's definition defers.
+	priority func() priority.Level
+
 	setsPolicy        bool
 	movesEnvironments bool // it reorders or deletes environments
-	isStop            bool // an urgent write, or one that reduces a release
 	restores          bool
 	abortsRollout     bool
 	isEmptyBatch      bool
@@ -65,8 +68,8 @@ type commandSummary struct {
 
 // SetCommand notes what the checks need to know about a command that was built from a state.
 func (w *Write) SetCommand(state *fsm.State, cmd fsm.Command) {
-	level := priority.Of(state, cmd)
-	w.Before, w.Target, w.IsUrgent, w.isStop = state, fsm.TargetOf(cmd), level == priority.Urgent, level >= priority.Stopping
+	w.priority = sync.OnceValue(func() priority.Level { return priority.Of(state, cmd) })
+	w.Before, w.Target, w.IsUrgent = state, fsm.TargetOf(cmd), priority.MayBeUrgent(cmd) && w.priority() == priority.Urgent
 	_, w.restores = cmd.(fsm.Restore)
 	_, w.setsPolicy = cmd.(fsm.SetPolicy)
 	w.movesEnvironments = cmd.Verb() == fsm.OrderEnvironments{}.Verb() || cmd.Verb() == fsm.DeleteEnvironment{}.Verb()
@@ -107,7 +110,8 @@ func (w *Write) SetCommand(state *fsm.State, cmd fsm.Command) {
 
 // SetReplayedCommand is SetCommand for a replay, for which only the state after the write is known.
 func (w *Write) SetReplayedCommand(cmd fsm.Command) {
-	w.Target, w.isStop = fsm.TargetOf(cmd), priority.Of(w.After, cmd) >= priority.Stopping
+	level := priority.Of(w.After, cmd)
+	w.Target, w.priority = fsm.TargetOf(cmd), func() priority.Level { return level }
 }
 
 // How long the response to a committed write waits for its effect or for a check, and the response to a kill.
@@ -187,7 +191,7 @@ func (w *Write) ItemEffect() *fsm.WriteEffect {
 	isItem := w.Target.Object == model.ObjectFlag || w.Target.Object == model.ObjectSegment
 	if w.itemEffect == nil && isItem && w.Receipt.GetItems() == 1 {
 		if env, ok := w.environmentIn(w.After); ok {
-			w.itemEffect = env.EffectAt(w.Receipt.GetRevision()).Of(w.Target.Object, w.Target.Key)
+			w.itemEffect = w.After.EffectOnItem(env, w.Receipt.GetRevision(), w.Target.Object, w.Target.Key)
 		}
 	}
 	return w.itemEffect

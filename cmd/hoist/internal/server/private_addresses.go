@@ -55,8 +55,8 @@ func (p plans) AllowsBudget(tenant string, budget *model.Budget) error {
 	return nil
 }
 
-// findBlockedGuard returns why the guard that a command would start with options cannot measure, or nil.
-func (i *integrations) findBlockedGuard(ctx context.Context, state *fsm.State, cmd fsm.Command, options *model.GuardOptions) error {
+// guardOf returns the guard that a command would start with options, or nil. The write itself reports a guard that cannot start.
+func guardOf(state *fsm.State, cmd fsm.Command, options *model.GuardOptions) *model.Guard {
 	target := fsm.TargetOf(cmd)
 	env, ok := state.Environment(target.Tenant, target.Environment)
 	if !ok {
@@ -66,12 +66,20 @@ func (i *integrations) findBlockedGuard(ctx context.Context, state *fsm.State, c
 	if g == nil && err == nil && options == nil {
 		g, err = state.RequestedGuard(cmd, new(env.Policy().DefaultGuard()))
 	}
-	if g == nil || err != nil {
-		return nil //nolint:nilerr // the write reports a guard that cannot start
+	if err != nil {
+		return nil
+	}
+	return g
+}
+
+// findBlockedGuard returns why a guard cannot measure, or nil. g may be nil.
+func (i *integrations) findBlockedGuard(ctx context.Context, tenant string, g *model.Guard) error {
+	if g == nil {
+		return nil
 	}
 	network, sources := i.targets.Load().network, i.current.Load().providers
 	for _, m := range g.Metrics {
-		if err := network.Check(ctx, sources, target.Tenant, m.Spec.Provider()); err != nil {
+		if err := network.Check(ctx, sources, tenant, m.Spec.Provider()); err != nil {
 			return fmt.Errorf("its guard (template %s) cannot measure: %w", g.Template, err)
 		}
 	}
@@ -96,12 +104,15 @@ func (i *integrations) CheckStart(ctx context.Context, state *fsm.State, p fsm.P
 	if len(i.current.Load().providers.Names()) > 0 || !access.RestrictsAt(state.ClusterVersion()) || !fsm.StartsGuard(cmd) {
 		return nil
 	}
-	if priority.Of(state, cmd) >= priority.Stopping {
+	_, appliesRequest := cmd.(fsm.TransitionChange)
+	guard := guardOf(state, cmd, p.Guard)
+	if guard == nil && !appliesRequest || priority.Of(state, cmd) >= priority.Stopping {
 		return nil
 	}
 	lookups, cancel := context.WithTimeout(ctx, lookupTimeout)
 	defer cancel()
-	target, ofGuard := fsm.TargetOf(cmd), i.findBlockedGuard(lookups, state, cmd, p.Guard)
+	target := fsm.TargetOf(cmd)
+	ofGuard := i.findBlockedGuard(lookups, target.Tenant, guard)
 	var ofRollout error
 	commands := []fsm.Command{cmd}
 	switch c := cmd.(type) {
@@ -151,7 +162,7 @@ func (i *integrations) describeBlocked(state *fsm.State) (messages []string) {
 					messages = append(messages, fmt.Sprintf("template %s in %s cannot measure: %s", t.Key, name, problems[0].Message))
 				}
 			}
-			if err := i.findBlockedGuard(ctx, state, fsm.Batch{Scope: scope}, nil); err != nil {
+			if err := i.findBlockedGuard(ctx, tenant, guardOf(state, fsm.Batch{Scope: scope}, nil)); err != nil {
 				messages = append(messages, fmt.Sprintf("an edit in %s is rejected by default, because %v", name, err))
 			}
 			for _, c := range env.Changes() {
@@ -160,7 +171,7 @@ func (i *integrations) describeBlocked(state *fsm.State) (messages []string) {
 				}
 				err := i.findBlockedRollout(ctx, tenant, c)
 				if err == nil && c.Guard != nil {
-					err = i.findBlockedGuard(ctx, state, fsm.Batch{Scope: scope}, c.Guard)
+					err = i.findBlockedGuard(ctx, tenant, guardOf(state, fsm.Batch{Scope: scope}, c.Guard))
 				}
 				if err != nil {
 					messages = append(messages, fmt.Sprintf("change request %s in %s cannot run, because %v", c.ID, name, err))

@@ -193,7 +193,8 @@ type WriteOptions struct {
 	// restores a version that serves what a kill has turned off, ends the kills of several writes, starts a candidate whose rollout was
 	// aborted, or ships a treatment whose guardrail has failed.
 	Confirmed bool `protobuf:"varint,32,opt,name=confirmed,proto3" json:"confirmed,omitempty"`
-	// Leaves the effect out of the receipt, which saves time on a write of many flags. Warnings are still returned.
+	// Leaves the effect out of the receipt, and the changes out of the response to an apply. That saves time on a write of many flags.
+	// Warnings are still returned.
 	OmitEffect    bool `protobuf:"varint,33,opt,name=omit_effect,json=omitEffect,proto3" json:"omit_effect,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache

@@ -122,7 +122,7 @@ func replaceBaselines(page []byte, groups []baselineGroup, measured string, rows
 			command = "hoist bench " + strings.Join(g.args, " ")
 		}
 		if g.name == measured {
-			fmt.Fprintf(&commands, "- %s (%s): `%s`\n", g.name, measuredOn(), command)
+			fmt.Fprintf(&commands, "- %s (%s): `%s`\n", g.name, today(), command)
 			for _, row := range rows {
 				table.WriteString(row.markdown(g.name))
 			}

@@ -276,5 +276,7 @@ func measuredOn() string {
 			model = string(m[1])
 		}
 	}
-	return fmt.Sprintf("%s, %s, %d cores", time.Now().Format(time.DateOnly), model, runtime.NumCPU())
+	return fmt.Sprintf("%s, %s, %d cores", today(), model, runtime.NumCPU())
 }
+
+func today() string { return time.Now().Format(time.DateOnly) }

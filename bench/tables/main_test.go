@@ -78,7 +78,7 @@ func TestBaselines_ReplacesOnlyMeasuredGroup(t *testing.T) {
 	got, err := replaceBaselines([]byte(page), groups, "a", []baselineRow{
 		{"slow", "3 s", "2 s", 1.5, atMost(1.25, "%.2f ×")}, {"fast", "3", "2", 1.5, atLeast(1.5, "%.1f")}})
 	want := "| a | outside |\n<!-- begin baselines -->\n" + baselinesHeader + "| a | slow | 3 s | 2 s | 1.50 × |\n" +
-		"| a | fast | 3 | 2 | 1.5 |\n| a-b | kept |\n\n- a (" + measuredOn() +
+		"| a | fast | 3 | 2 | 1.5 |\n| a-b | kept |\n\n- a (" + today() +
 		"): `hoist bench x`\n- a-b (then): `kept`\n<!-- end baselines -->\n"
 	if err != nil || string(got) != want {
 		t.Fatalf("%v, got\n%s", err, got)

@@ -252,3 +252,9 @@ func TestOf_ForecastsPlannedEndWithFewEvents(t *testing.T) {
 	addBlockToMetricIndex(t, x, 0, armWithUsersAndEvents(1000, 0), armWithUsersAndEvents(1000, 1))
 	require.Contains(t, experiment.Of(x, hourMillis).Summary, "the planned end is in about")
 }
+
+func TestOf_SaysThatAVariantWithoutUsersDelaysCounting(t *testing.T) {
+	x := runningExperimentWithRedControl([]model.OutcomeMetric{{Key: "sales", Event: "sale", Window: 60_000}}, "blue")
+	x.Intake = &model.Intake{Exposed: []int64{2, 0}}
+	require.Contains(t, experiment.Of(x, 0).Summary, "or up to 10 minutes later while a variant has no users")
+}

@@ -44,6 +44,9 @@ func (r *Results) summarize(x *model.Experiment, now int64) summary {
 			return summary{verdict: "not started"}
 		case model.ExperimentRunning:
 			why := "users enter the results " + Span(countingDelay(&x.Metrics[0].Metric)) + " after their first exposure"
+			if x.Intake != nil && slices.Contains(x.Intake.Exposed, 0) && slices.Max(x.Intake.Exposed) > 0 {
+				why += ", or up to " + Span(outcomes.MaxBlockDuration) + " later while a variant has no users"
+			}
 			if m := &x.Metrics[0]; !m.Metric.PerUser() {
 				why = cmp.Or(m.Problem, "requests enter the results after about "+Span(outcomes.Late+time.Minute))
 			}

@@ -47,9 +47,9 @@ func TestBlocks_WaitingBlockEndsWithASlot(t *testing.T) {
 	from := attributeStart.Add(3 * time.Second)
 	a := New(Config{Start: from, Arms: 2, Metrics: []Metric{{Window: time.Minute}}})
 	a.Expose(Exposure{User: 1, At: from})
-	a.Expose(Exposure{User: 2, At: from.Add(maxBlockDuration + 2*time.Second)})
+	a.Expose(Exposure{User: 2, At: from.Add(MaxBlockDuration + 2*time.Second)})
 	var users int64
-	for _, until := range []time.Time{attributeStart.Add(maxBlockDuration + slot), attributeStart.Add(time.Hour)} {
+	for _, until := range []time.Time{attributeStart.Add(MaxBlockDuration + slot), attributeStart.Add(time.Hour)} {
 		for _, b := range a.Blocks(0, TimeRange{From: from, Until: until}) {
 			users, from = users+b.Arms[0].Users, b.Until
 		}

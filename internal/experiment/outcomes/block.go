@@ -15,9 +15,9 @@ const (
 	slotTicks = uint32(slot / tick)
 )
 
-// maxBlockDuration limits how long a block waits for users in every arm, which a comparison needs. The limit lets the sample ratio mismatch
+// MaxBlockDuration limits how long a block waits for users in every arm, which a comparison needs. The limit lets the sample ratio mismatch
 // test see an arm that gets no users.
-const maxBlockDuration = 10 * time.Minute
+const MaxBlockDuration = 10 * time.Minute
 
 // Block holds the totals of the users who were first exposed in a time range.
 type Block struct {
@@ -111,7 +111,7 @@ func (r TimeRange) mergeSlots(arms int, slots map[time.Time][]sums) []Block {
 			end(deadline)
 		}
 		if open == nil {
-			open, from, deadline = make([]sums, arms), start, start.Add(maxBlockDuration)
+			open, from, deadline = make([]sums, arms), start, start.Add(MaxBlockDuration)
 			if from.Before(r.From) { // the stretch starts within the slot
 				from = r.From
 			}

@@ -176,7 +176,7 @@ func TestReadBackupForPreview_DropsOnlyHistories(t *testing.T) {
 	writeAuditEvents(t, source, 3*400)
 	_, file, err := source.Backup()
 	require.NoError(t, err)
-	_, preview, err := cluster.ReadBackupForPreview(file)
+	_, preview, err := cluster.ReadBackupForPreview(file, &fsm.PreviewLoader{})
 	require.NoError(t, err)
 	whole, _ := store.State().Environment("default", "dev")
 	env, _ := preview.Environment("default", "dev")
@@ -186,7 +186,7 @@ func TestReadBackupForPreview_DropsOnlyHistories(t *testing.T) {
 	require.Len(t, env.History(model.ObjectFlag, "f0"), 1)
 
 	file[len(file)/2] ^= 1
-	_, _, err = cluster.ReadBackupForPreview(file)
+	_, _, err = cluster.ReadBackupForPreview(file, &fsm.PreviewLoader{})
 	require.ErrorContains(t, err, "truncated or modified")
 	_, err = cluster.CheckBackup(file)
 	require.ErrorContains(t, err, "truncated or modified")

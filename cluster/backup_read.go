@@ -98,14 +98,14 @@ func ReadBackup(file []byte) (Manifest, *fsm.State, error) {
 
 // ReadBackupForPreview is ReadBackup in a fraction of the memory. The state lacks the earlier versions of flags, unless a running guard
 // may need them.
-func ReadBackupForPreview(file []byte) (Manifest, *fsm.State, error) {
+func ReadBackupForPreview(file []byte, loader *fsm.PreviewLoader) (Manifest, *fsm.State, error) {
 	b, err := splitBackup(sectionOf(file))
 	if err != nil {
 		return Manifest{}, nil, err
 	}
 	state := fsm.NewStore().State()
 	err = readCompressed(fromStart(b.state), func(plain io.Reader) error {
-		loaded, err := fsm.LoadWithoutHistories(plain)
+		loaded, err := loader.Load(plain)
 		state = cmp.Or(loaded, state)
 		return err
 	})

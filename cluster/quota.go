@@ -86,9 +86,10 @@ func (m *quotaMonitor) accommodate(size int64) {
 }
 
 // warnBeforeLoad logs a warning if the newest stored snapshot exceeds this server's quota, and returns the size of its state, or 0. If
-// the load then exhausts the memory, the kernel ends the process, which cannot log the cause any more.
+// the load then exhausts the memory, the kernel ends the process, which cannot log the cause any more. The measurement reads the whole
+// snapshot, so it is skipped for a quota that yields to the state.
 func (m *quotaMonitor) warnBeforeLoad() int64 {
-	if m.node.cfg.StateQuota.Bytes == 0 {
+	if q := m.node.cfg.StateQuota; q.Bytes == 0 || q.Source == quota.FromMachine {
 		return 0
 	}
 	list, err := m.node.stores.Snapshots.List()
@@ -105,6 +106,13 @@ func (m *quotaMonitor) warnBeforeLoad() int64 {
 	}
 	m.warnIfExceeded(summary.Size)
 	return summary.Size
+}
+
+// warnAfterLoad checks a state that has been loaded, unless warnBeforeLoad has measured as much.
+func (m *quotaMonitor) warnAfterLoad(measured int64) {
+	if size := m.node.cfg.Store.State().Size(); size > measured {
+		m.warnIfExceeded(size)
+	}
 }
 
 // warnIfExceeded is called with the size of each state that the server loads. It first raises a quota that yields to the state.

@@ -165,7 +165,7 @@ func (s startup) loadState() error {
 		s.keyring.wasAlone = len(c.Servers) == 1 && includes(c.Servers, s.id())
 		s.onConfiguration(index, c)
 	}
-	s.machine.beforeRestore = func() { s.quota.warnBeforeLoad() }
+	s.machine.beforeRestore, s.machine.afterRestore = s.quota.warnBeforeLoad, s.quota.warnAfterLoad
 	if err := s.quota.loadRaised(); err != nil {
 		return err
 	}
@@ -175,9 +175,7 @@ func (s startup) loadState() error {
 	if err != nil {
 		return err
 	}
-	if size := s.cfg.Store.State().Size(); size > measured { // the log has grown the state
-		s.quota.warnIfExceeded(size)
-	}
+	s.quota.warnAfterLoad(measured) // the log may have grown the state
 	if err := s.setAsideUnloadable(skipped.unloadable); err != nil {
 		return err
 	}

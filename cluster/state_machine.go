@@ -23,8 +23,10 @@ type stateMachine struct {
 	applied       func(index, term uint64)                       // called after each batch
 	configuration func(index uint64, servers raft.Configuration) // called when a membership change is committed
 	flushArchives func(*fsm.State) error                         // called before a snapshot is written; nil without archives
-	beforeRestore func()                                         // called before a snapshot from the leader is loaded; may be nil
-	restoreFailed func(error)                                    // called when a snapshot from the leader does not load
+	// Both are nil, or are called around the load of a snapshot from the leader. The second gets the result of the first.
+	beforeRestore func() int64
+	afterRestore  func(int64)
+	restoreFailed func(error) // called when a snapshot from the leader does not load
 	fail          func(error)
 	log           *slog.Logger
 	duration      prometheus.Observer
@@ -146,7 +148,7 @@ func (m *stateMachine) Snapshot() (raft.FSMSnapshot, error) {
 // Restore replaces the state with a snapshot that Raft has just stored. On error the old state is kept.
 func (m *stateMachine) Restore(r io.ReadCloser) error {
 	if m.beforeRestore != nil {
-		m.beforeRestore()
+		defer m.afterRestore(m.beforeRestore())
 	}
 	err := m.load(r)
 	if err != nil && !m.halted.Load() {

@@ -115,6 +115,7 @@ func (s *Services) Connect(common ...connect.HandlerOption) []Mounted {
 	common = append(slices.Clip(common), connect.WithInterceptors(connect.UnaryInterceptorFunc(s.reserveForMessage)))
 	h, ops := s.handler, s.ops
 	cluster := clusterService{h, s.cfg.Admin, s.cfg.Version}
+	uncompressed := append(slices.Clone(common), connect.WithCompressMinBytes(2*backupPart)) // a backup is compressed already
 	return []Mounted{
 		newMounted(hoistv1connect.NewFlagServiceHandler(s.Flags(), common...)),
 		newMounted(s.withUploads(hoistv1connect.NewSegmentServiceHandler(segmentService{h, ops.Items}, large...))),
@@ -123,7 +124,7 @@ func (s *Services) Connect(common ...connect.HandlerOption) []Mounted {
 		newMounted(hoistv1connect.NewMemberServiceHandler(memberService{h, ops.Members}, common...)),
 		newMounted(s.withUploads(hoistv1connect.NewManifestServiceHandler(manifestService{h, ops.Manifests}, large...))),
 		newMounted(hoistv1connect.NewClusterServiceHandler(cluster, common...)),
-		newMounted(hoistv1connect.NewBackupServiceHandler(backupService{cluster, s.cfg.Clients}, common...)).
+		newMounted(hoistv1connect.NewBackupServiceHandler(backupService{cluster, s.cfg.Clients}, uncompressed...)).
 			withStreams(hoistv1connect.BackupServiceBackupProcedure, hoistv1connect.BackupServiceRestoreProcedure),
 		newMounted(hoistv1connect.NewAuditServiceHandler(auditService{h, ops.Audit}, common...)),
 		newMounted(hoistv1connect.NewHistoryServiceHandler(historyService{h, ops.History}, common...)),

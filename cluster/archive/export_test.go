@@ -2,6 +2,7 @@ package archive
 
 import (
 	"errors"
+	"maps"
 	"os"
 
 	"github.com/hoistflags/hoist/fsm/model"
@@ -23,4 +24,9 @@ func (a *Archive) FailOnce(err error, lost bool) {
 		}
 		return err
 	}
+}
+
+// ForgetReleaseTerms makes the index of the active segment like that of an older release.
+func (a *Archive) ForgetReleaseTerms() {
+	maps.DeleteFunc(a.live.terms, func(term string, _ []uint32) bool { return term == termHasReleases || term[0] == termRelease })
 }

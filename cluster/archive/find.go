@@ -1,11 +1,11 @@
 package archive
 
 import (
+	"cmp"
 	"encoding/binary"
 	"errors"
-	"fmt"
 	"math/bits"
-	"os"
+	"slices"
 	"strings"
 
 	"github.com/hoistflags/hoist/fsm/model"
@@ -28,6 +28,17 @@ func (s eventSet) intersect(o eventSet) {
 		s[i] &= o[i]
 	}
 }
+
+// unite adds the events of o.
+func (s eventSet) unite(o eventSet) {
+	for i := range s {
+		s[i] |= o[i]
+	}
+}
+
+func (s eventSet) has(event int) bool { return s[event/64]&(1<<(event%64)) != 0 }
+
+func (s eventSet) isEmpty() bool { return s.highestBelow(64*len(s)) < 0 }
 
 // highestBelow returns the greatest member less than n, or -1.
 func (s eventSet) highestBelow(n int) int {
@@ -68,11 +79,55 @@ func (a *Archive) Find(want model.AuditFilter, before uint64, limit int) ([]mode
 	return out, nil
 }
 
+// Select returns the events after a sequence number that match any of the filters, oldest first. scanned is the last event that the result
+// covers. It stops at the end of a segment, or at approximately the given number of bytes. If the event that follows after is missing,
+// scanned equals after.
+func (a *Archive) Select(filters []model.AuditFilter, after uint64, bytes int) (events []model.Written, scanned uint64, err error) {
+	a.mu.RLock()
+	defer a.mu.RUnlock()
+	if a.closed {
+		return nil, after, ErrClosed
+	}
+	at := slices.IndexFunc(a.segments, func(s *segment) bool { return s.count > 0 && s.first <= after+1 && after < s.end() })
+	if at < 0 {
+		return nil, after, nil
+	}
+	s := a.segments[at]
+	r, err := a.openSegment(s)
+	if err != nil {
+		return nil, after, err
+	}
+	defer r.close()
+	set := newEventSet(s.count)
+	for _, want := range filters {
+		candidates, err := findCandidates(r.terms, s.count, want)
+		if err != nil {
+			return nil, after, err
+		}
+		set.unite(candidates)
+	}
+	for scanned = after; scanned < s.end() && bytes > 0; scanned++ {
+		event := int(scanned + 1 - s.first)
+		if !set.has(event) {
+			continue
+		}
+		w, size, err := r.read(event)
+		if err != nil {
+			return nil, after, err
+		}
+		if slices.ContainsFunc(filters, func(want model.AuditFilter) bool { return want.Matches(&w.Audit) }) {
+			events, bytes = append(events, w), bytes-int(size)
+		}
+	}
+	return events, scanned, nil
+}
+
 // segmentIndex is the index of a segment, on disk or in memory.
 type segmentIndex interface {
 	// markMatches adds to set the events of the term that equals prefix if exact is set, and otherwise those of every term that starts with
 	// prefix and whose remainder is accepted.
 	markMatches(set eventSet, prefix string, exact bool, accept func(text string) bool) error
+	has(term string) (bool, error)
 	offset(event int) (int64, error)
 }
 
@@ -81,36 +136,20 @@ type segmentIndex interface {
 func (a *Archive) findInSegment(
 	s *segment, want model.AuditFilter, before uint64, limit int, out []model.Written,
 ) (found []model.Written, err error) {
-	var terms segmentIndex = a.live
-	if a.live == nil || s != a.last() {
-		x, err := a.openVerifiedIndex(s)
-		if err != nil {
-			return nil, err
-		}
-		defer x.f.Close() //nolint:errcheck // only read
-		terms = x
-	}
-	set, err := findCandidates(terms, s.count, want)
+	r, err := a.openSegment(s)
 	if err != nil {
 		return nil, err
 	}
-	f, err := os.Open(s.path)
+	defer r.close()
+	set, err := findCandidates(r.terms, s.count, want)
 	if err != nil {
-		return nil, fmt.Errorf("archive: %w", err)
+		return nil, err
 	}
-	defer f.Close() //nolint:errcheck // only read
 	for event := set.highestBelow(int(min(before-s.first, uint64(s.count)))); event >= 0 &&
 		len(out) < limit; event = set.highestBelow(event) {
-		at, err := terms.offset(event)
+		w, _, err := r.read(event)
 		if err != nil {
-			return nil, wrapEventError(s.path, s.first+uint64(event), err)
-		}
-		w, err := readAt(f, at)
-		if err == nil && w.Seq != s.first+uint64(event) {
-			err = fmt.Errorf("found event %d at its offset", w.Seq)
-		}
-		if err != nil {
-			return nil, wrapEventError(s.path, s.first+uint64(event), err)
+			return nil, err
 		}
 		if want.Bare {
 			w.Record = nil
@@ -122,45 +161,67 @@ func (a *Archive) findInSegment(
 	return out, nil
 }
 
-// findCandidates returns the events that contain every indexed term of the filter.
-func findCandidates(terms segmentIndex, events int, want model.AuditFilter) (eventSet, error) {
-	set := newEventSet(events)
-	if err := terms.markMatches(set, string(termTenant), false, want.IncludesTenant); err != nil {
-		return nil, err
-	}
-	for _, t := range []struct {
-		kind byte
-		text string
-	}{
-		{termEnvironment, want.Environment},
-		{termTarget, want.Target},
-		{termUser, want.User},
-		{termCorrelation, want.Correlation},
-		{termVerb, want.Verb},
-	} {
-		if t.text == "" {
-			continue
+// findCandidates returns the events that contain every indexed term of the filter. It begins with the terms that few events have, because
+// an empty result makes the long lists of the others unnecessary.
+func findCandidates(terms segmentIndex, events int, want model.AuditFilter) (set eventSet, err error) {
+	narrow := func(mark func(eventSet) error) {
+		if err != nil || set != nil && set.isEmpty() {
+			return
 		}
 		one := newEventSet(events)
-		if err := terms.markMatches(one, string(t.kind)+t.text, true, nil); err != nil {
-			return nil, err
+		err = mark(one)
+		if set != nil {
+			one.intersect(set)
 		}
-		set.intersect(one)
+		set = one
 	}
-	if want.KeyPattern == "" {
-		return set, nil
+	narrowToTerm := func(kind byte, text string) {
+		if text != "" {
+			narrow(func(one eventSet) error { return terms.markMatches(one, string(kind)+text, true, nil) })
+		}
 	}
-	one := newEventSet(events)
-	// A target is a kind and a key, such as flag/checkout.
-	keys := func(target string) bool {
-		_, key, _ := strings.Cut(target, "/")
-		return model.MatchKey(want.KeyPattern, key)
+	if want.ReleasesOf != "" {
+		narrow(func(one eventSet) error { return markReleases(terms, one, events, want.ReleasesOf) })
 	}
-	if err := terms.markMatches(one, string(termTarget), false, keys); err != nil {
-		return nil, err
+	narrowToTerm(termTarget, want.Target)
+	narrowToTerm(termCorrelation, want.Correlation)
+	narrowToTerm(termVerb, want.Verb)
+	narrowToTerm(termUser, want.User)
+	narrowToTerm(termEnvironment, want.Environment)
+	narrow(func(one eventSet) error { return terms.markMatches(one, string(termTenant), false, want.IncludesTenant) })
+	if want.KeyPattern != "" {
+		keys := func(target string) bool { // a target is a kind and a key, such as flag/checkout
+			_, key, _ := strings.Cut(target, "/")
+			return model.MatchKey(want.KeyPattern, key)
+		}
+		narrow(func(one eventSet) error { return terms.markMatches(one, string(termTarget), false, keys) })
 	}
-	set.intersect(one)
-	return set, nil
+	return set, err
+}
+
+// markReleases adds the events of model.AuditFilter.ReleasesOf to set, or all events if the index lacks those terms.
+func markReleases(terms segmentIndex, set eventSet, events int, flag string) error {
+	isIndexed, err := terms.has(termHasReleases)
+	if isIndexed {
+		return cmp.Or(terms.markMatches(set, string(termRelease)+flag, true, nil), terms.markMatches(set, string(termRelease), true, nil))
+	}
+	for event := range uint64(events) {
+		set.put(event)
+	}
+	return err
+}
+
+func (idx *index) has(term string) (found bool, err error) {
+	err = idx.visitTerms(term, 1, func(text string, _ func() ([]byte, error)) (bool, error) {
+		found = text == term
+		return false, nil
+	})
+	return found, err
+}
+
+func (p *postings) has(term string) (bool, error) {
+	_, found := p.terms[term]
+	return found, nil
 }
 
 // markMatches implements segmentIndex. Terms are sorted, so those with a common prefix are adjacent.

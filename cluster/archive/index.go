@@ -12,6 +12,8 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/go-json-experiment/json"
+
 	"github.com/hoistflags/hoist/fsm/model"
 	"github.com/hoistflags/hoist/internal/system/atomicfile"
 )
@@ -39,7 +41,11 @@ const (
 	termUser        = 'u'
 	termCorrelation = 'c'
 	termVerb        = 'v'
+	termRelease     = 'r' // see releasedFlag
 )
+
+// termHasReleases is a term without events. The indexes of older releases lack it, as they lack termRelease.
+const termHasReleases = "R"
 
 // postings is the in-memory index of the active segment.
 type postings struct {
@@ -47,13 +53,13 @@ type postings struct {
 	terms   map[string][]uint32 // sorted event numbers by term; a term is a field byte followed by the value
 }
 
-func newPostings() *postings { return &postings{terms: map[string][]uint32{}} }
+func newPostings() *postings { return &postings{terms: map[string][]uint32{termHasReleases: nil}} }
 
 // add indexes the next event. Its signature matches the callback of scan.
 func (p *postings) add(at int64, w model.Written) bool {
 	event := uint32(len(p.offsets))
 	p.offsets = append(p.offsets, uint32(at))
-	for _, term := range termsOf(&w.Audit) {
+	for _, term := range termsOf(&w) {
 		if list := p.terms[term]; len(list) == 0 || list[len(list)-1] != event {
 			p.terms[term] = append(list, event)
 		}
@@ -62,7 +68,7 @@ func (p *postings) add(at int64, w model.Written) bool {
 }
 
 // termsOf returns the index terms of an event. The tenant is included even if it is empty, because every search starts from it.
-func termsOf(event *model.Audit) []string {
+func termsOf(event *model.Written) []string {
 	terms := make([]string, 0, 8)
 	for _, t := range []struct {
 		kind byte
@@ -73,7 +79,24 @@ func termsOf(event *model.Audit) []string {
 			terms = append(terms, string(t.kind)+t.text)
 		}
 	}
+	if flag, ok := releasedFlag(event); ok {
+		terms = append(terms, string(termRelease)+flag)
+	}
 	return terms
+}
+
+// releasedFlag reports whether an event of a rollout or an experiment may start it or change overrides, and returns the flag concerned. The
+// flag is empty if the event does not name it.
+func releasedFlag(event *model.Written) (flag string, ok bool) {
+	if !strings.HasPrefix(event.Target, model.OwnerRollout) && !strings.HasPrefix(event.Target, model.OwnerExperiment) ||
+		!event.MayChangeOverrides() {
+		return "", false
+	}
+	var change struct {
+		Flag string `json:"flag"`
+	}
+	isRecorded := json.Unmarshal(event.Overrides, &change) == nil
+	return change.Flag, change.Flag != "" || !isRecorded || strings.Contains(event.Verb, ".start")
 }
 
 // write atomically writes the index file of segment s.

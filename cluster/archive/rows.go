@@ -1,9 +1,12 @@
 package archive
 
 import (
+	"bufio"
 	"cmp"
 	"errors"
 	"fmt"
+	"io"
+	"math"
 	"os"
 	"path/filepath"
 	"slices"
@@ -13,8 +16,7 @@ import (
 )
 
 // AuditEvents returns the events after the given sequence number, oldest first, skipping over gaps. It stops at limit events or at
-// approximately
-// the given number of bytes.
+// approximately the given number of bytes.
 func (a *Archive) AuditEvents(after uint64, limit, bytes int) ([]model.Written, error) {
 	a.mu.RLock()
 	defer a.mu.RUnlock()
@@ -28,13 +30,17 @@ func (a *Archive) AuditEvents(after uint64, limit, bytes int) ([]model.Written, 
 		if s.count == 0 {
 			continue
 		}
-		seq := max(after+1, s.first)
-		at, err := a.offsetOf(s, int(seq-s.first))
+		r, err := a.openSegment(s)
 		if err != nil {
-			return nil, wrapEventError(s.path, seq, err)
-		}
-		if out, bytes, err = s.read(out, seq, at, limit, bytes); err != nil {
 			return nil, err
+		}
+		defer r.close()
+		for seq := max(after+1, s.first); seq <= s.end() && len(out) < limit && bytes > 0; seq++ {
+			w, size, err := r.read(int(seq - s.first))
+			if err != nil {
+				return nil, err
+			}
+			out, bytes = append(out, w), bytes-int(size)
 		}
 	}
 	return out, nil
@@ -42,39 +48,80 @@ func (a *Archive) AuditEvents(after uint64, limit, bytes int) ([]model.Written, 
 
 // offsetOf returns the offset of an event in its segment file.
 func (a *Archive) offsetOf(s *segment, event int) (int64, error) {
-	if a.live != nil && s == a.last() {
-		return a.live.offset(event)
-	}
-	x, err := a.openVerifiedIndex(s)
+	r, err := a.openSegment(s)
 	if err != nil {
 		return 0, err
 	}
-	at, err := x.offset(event)
-	return at, errors.Join(err, x.f.Close())
+	defer r.close()
+	return r.terms.offset(event)
 }
 
-// read appends the segment's events from seq onwards to out, and returns the remaining byte budget.
-func (s *segment) read(out []model.Written, seq uint64, at int64, limit, bytes int) ([]model.Written, int, error) {
-	f, err := os.Open(s.path)
+// segmentReader reads the events of a segment by their numbers. The caller holds Archive.mu.
+type segmentReader struct {
+	segment *segment
+	terms   segmentIndex
+	file    *os.File // nil until the first read
+	in      *bufio.Reader
+	next    int // the event at which in is positioned
+}
+
+// readBufferBytes holds a few ordinary events. Most searches read only one at each offset.
+const readBufferBytes = 4 << 10
+
+func (a *Archive) openSegment(s *segment) (*segmentReader, error) {
+	if a.live != nil && s == a.last() {
+		return &segmentReader{segment: s, terms: a.live}, nil
+	}
+	x, err := a.openVerifiedIndex(s)
+	return &segmentReader{segment: s, terms: x}, err
+}
+
+// read returns an event and its size on disk. An error names the file and the event.
+func (r *segmentReader) read(event int) (w model.Written, size int64, err error) {
+	seq := r.segment.first + uint64(event)
+	if r.file == nil || event != r.next {
+		err = r.seek(event)
+	}
+	if err == nil {
+		w, size, err = readEvent(r.in)
+	}
+	switch {
+	case errors.Is(err, io.EOF):
+		err = errTorn
+	case err == nil && w.Seq != seq:
+		err = fmt.Errorf("found event %d at its offset", w.Seq)
+	}
 	if err != nil {
-		return nil, 0, fmt.Errorf("archive: %w", err)
+		return w, 0, wrapEventError(r.segment.path, seq, err)
 	}
-	defer f.Close() //nolint:errcheck // only read
-	if _, err := f.Seek(at, 0); err != nil {
-		return nil, 0, fmt.Errorf("archive: %w", err)
+	r.next = event + 1
+	return w, size, nil
+}
+
+func (r *segmentReader) seek(event int) error {
+	at, err := r.terms.offset(event)
+	if err != nil {
+		return err
 	}
-	in := newReader(f)
-	for ; seq <= s.end() && len(out) < limit && bytes > 0; seq++ {
-		w, size, err := readEvent(in)
-		if err == nil && w.Seq != seq {
-			err = fmt.Errorf("found event %d at its offset", w.Seq)
-		}
+	if r.file == nil {
+		r.file, err = os.Open(r.segment.path)
 		if err != nil {
-			return nil, 0, wrapEventError(s.path, seq, err)
+			return err
 		}
-		out, bytes = append(out, w), bytes-int(size)
+		r.in = bufio.NewReaderSize(nil, readBufferBytes)
 	}
-	return out, bytes, nil
+	r.in.Reset(io.NewSectionReader(r.file, at, math.MaxInt64-at))
+	return nil
+}
+
+// close ignores errors, because the files were only read.
+func (r *segmentReader) close() {
+	if r.file != nil {
+		_ = r.file.Close()
+	}
+	if x, isFile := r.terms.(*index); isFile {
+		_ = x.f.Close()
+	}
 }
 
 // Verify reads all events in dir and checks their hash chain. It writes nothing and is safe to run while the server does: a partially

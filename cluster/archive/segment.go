@@ -148,15 +148,6 @@ func readEvent(in io.Reader) (w model.Written, size int64, err error) {
 
 var errChecksum = errors.New("the checksum of an event does not match")
 
-// readAt reads the event at the given offset of an open file.
-func readAt(f *os.File, at int64) (model.Written, error) {
-	w, _, err := readEvent(io.NewSectionReader(f, at, frameSize+maxFrame))
-	if errors.Is(err, io.EOF) {
-		err = errTorn
-	}
-	return w, err
-}
-
 // wrapEventError adds the file and the sequence number to an error.
 func wrapEventError(path string, seq uint64, err error) error {
 	return fmt.Errorf("archive: event %d in %s: %w", seq, path, err)

@@ -22,6 +22,9 @@ type AuditFilter struct {
 	From, Until int64  // leader time, unix ms: From <= time < Until; 0: unbounded
 	Below       uint64 // only events of lower revisions; 0: any
 	Bare        bool   // omit the events' records, which can be large
+	// ReleasesOf is a hint for an index, which Matches ignores: the caller needs only the events of rollouts and experiments that may start
+	// on this flag or change its overrides.
+	ReleasesOf string
 }
 
 // Matches reports whether the event passes the filter.

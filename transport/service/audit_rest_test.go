@@ -36,6 +36,11 @@ func (l *memoryLedger) Find(want model.AuditFilter, before uint64, limit int) (o
 	return out, nil
 }
 
+// Select makes no progress, so that the caller continues with AuditEvents.
+func (*memoryLedger) Select(_ []model.AuditFilter, after uint64, _ int) ([]model.Written, uint64, error) {
+	return nil, after, nil
+}
+
 func (l *memoryLedger) AuditEvents(after uint64, limit, _ int) ([]model.Written, error) {
 	return l.events[min(int(after), len(l.events)):min(int(after)+limit, len(l.events))], nil
 }

@@ -36,6 +36,11 @@ func (l *laggingLedger) Find(want model.AuditFilter, before uint64, limit int) (
 	return l.visibleLedger().Find(want, before, limit)
 }
 
+// Select makes no progress, so that the caller continues with AuditEvents.
+func (*laggingLedger) Select(_ []model.AuditFilter, after uint64, _ int) ([]model.Written, uint64, error) {
+	return nil, after, nil
+}
+
 func (l *laggingLedger) AuditEvents(after uint64, limit, bytes int) ([]model.Written, error) {
 	return l.visibleLedger().AuditEvents(after, limit, bytes)
 }

@@ -20,10 +20,10 @@ func Describe(kind model.ObjectKind, before, after []byte) ([]string, error) {
 		case len(record) == 0:
 		case kind == model.ObjectSegment:
 			contents[i].Segments = make([]*evaluator.Segment, 1)
-			contents[i].Segments[0], err = evaluator.DecodeSegment(record)
+			contents[i].Segments[0], err = evaluator.SegmentOf(record)
 		default:
 			contents[i].Flags = make([]*evaluator.Flag, 1)
-			contents[i].Flags[0], err = evaluator.DecodeFlag(record)
+			contents[i].Flags[0], err = evaluator.FlagOf(record)
 		}
 		if err != nil {
 			return nil, err

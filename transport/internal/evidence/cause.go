@@ -36,7 +36,7 @@ func (r *Reader) causeOf(event *model.Written) (cause string, starts []*model.Au
 	e := &event.Audit
 	kind, _ := targetOf(e)
 	noun, _, _ := strings.Cut(e.Verb, ".")
-	isDirect := r.findInWrite(e, isApplication) == nil
+	isDirect := r.findRequestEvent(e, isApplication) == nil
 	isAutomatic := isDirect && e.Actor.Kind == model.ActorSystem
 	switch {
 	case e.Actor.Kind == model.ActorTrigger:
@@ -60,7 +60,7 @@ func (r *Reader) causeOf(event *model.Written) (cause string, starts []*model.Au
 
 // writerOf returns the rollout, experiment or guard that made the write of an item's event, and the event that started it.
 func (r *Reader) writerOf(event *model.Audit, kind model.ObjectKind) (cause string, starts []*model.Audit) {
-	writer := r.findInWrite(event, func(other *model.Audit) bool {
+	writer := r.writeOf(event, maxWriteEvents).find(func(other *model.Audit) bool {
 		if otherKind, _ := targetOf(other); otherKind != kind {
 			return false
 		}

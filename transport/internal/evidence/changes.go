@@ -120,7 +120,7 @@ func (r *Reader) overrideChanges(event *model.Written) []string {
 
 // flagAfterWrite returns the definition that a flag had after the write of an event, or nil if it is not recorded.
 func (r *Reader) flagAfterWrite(event *model.Audit, target string) []byte {
-	if own := r.writeOf(event).items[target]; own != nil {
+	if own := r.writeOf(event, maxWriteEvents).items[target]; own != nil {
 		return r.recordOf(own, own.After, own.Seq+1)
 	}
 	for w := range r.find(eventsOf(event, target), event.Seq) {
@@ -151,6 +151,9 @@ func (r *Reader) recordOf(event *model.Audit, digest string, before uint64) []by
 		}
 		record := r.wholeRecord(w)
 		r.cacheRecord(digest, record)
+		if r.readsInOrder && r.isInLargeWrite(event) {
+			r.cacheFlagsAfter(w.Seq)
+		}
 		return record
 	}
 	return nil
@@ -188,4 +191,16 @@ func (r *Reader) retainedFlag(event *model.Audit, target string, revision uint64
 func (r *Reader) cacheRecord(digest string, record []byte) {
 	r.reserve(len(record))
 	r.records[digest] = record
+}
+
+// cacheFlagsAfter caches the definitions of the flags that follow an event. Large writes list their flags in the same order, so these are
+// usually the earlier definitions that the next events need.
+func (r *Reader) cacheFlagsAfter(seq uint64) {
+	events, err := r.log.Read(seq, 4*readAhead)
+	r.err = cmp.Or(r.err, err)
+	for _, w := range events {
+		if _, isFlag := itemnode.CutFlag(w.Target); isFlag && w.Record != nil {
+			r.cacheRecord(w.After, w.Record)
+		}
+	}
 }

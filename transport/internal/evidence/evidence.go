@@ -29,8 +29,13 @@ type Evidence struct {
 
 // Of returns the evidence of an event.
 func (r *Reader) Of(event *model.Audit) (Evidence, error) {
+	r.readsInOrder, r.lastDescribed = event.Seq == r.lastDescribed+1, event.Seq
+	count := 1
+	if r.readsInOrder {
+		count = readAhead
+	}
 	full := &model.Written{Audit: *event}
-	if archived := r.eventAt(event.Seq); archived != nil {
+	if archived := r.read(event.Seq, count); archived != nil {
 		full.Record, full.Overrides = archived.Record, archived.Overrides
 	}
 	full.Reason, event = r.state.ReasonWithChanges(event), &full.Audit

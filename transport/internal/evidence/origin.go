@@ -53,8 +53,8 @@ func (r *Reader) requestOf(event *model.Audit) *request {
 
 // originOf returns the origin of a write that a user made, directly or through a request.
 func (r *Reader) originOf(event *model.Audit) Origin {
-	rollback := r.findInWrite(event, isRollback)
-	applied := r.findInWrite(event, isApplication)
+	rollback := r.findRequestEvent(event, isRollback)
+	applied := r.findRequestEvent(event, isApplication)
 	kind, _ := targetOf(event)
 	switch {
 	case applied != nil && (kind != model.ObjectChange || isApplication(event) || isRollback(event)):
@@ -161,7 +161,7 @@ func withoutNames(names, omitted []string) []string {
 
 // reviewOf returns the present state of the review that a write has opened, or "" if it opened none.
 func (r *Reader) reviewOf(event *model.Audit) string {
-	opened := r.findInWrite(event, func(e *model.Audit) bool { return e.Verb == "review.open" })
+	opened := r.findRequestEvent(event, func(e *model.Audit) bool { return e.Verb == "review.open" })
 	if opened == nil {
 		return ""
 	}

@@ -19,9 +19,12 @@ type Reader struct {
 	events      map[uint64]*model.Written // by sequence number
 	records     map[string][]byte         // whole definitions, by digest
 	cachedBytes int                       // of events and records
-	write       *write                    // the last result of writeOf
+	writes      []*write                  // the last results of writeOf
 	requests    map[string]*request       // by target
 	flags       map[scopedTarget]string   // the flags of rollouts and experiments
+
+	lastDescribed uint64 // the event of the last call of Of
+	readsInOrder  bool   // that event directly follows the one of the call before
 }
 
 type scopedTarget struct{ tenant, environment, target string }
@@ -56,12 +59,15 @@ func (r *Reader) reserve(bytes int) {
 }
 
 // eventAt returns the event with a sequence number, or nil if the log does not have it.
-func (r *Reader) eventAt(seq uint64) *model.Written {
+func (r *Reader) eventAt(seq uint64) *model.Written { return r.read(seq, readAhead) }
+
+// read is eventAt. If the event is not cached, it reads count events.
+func (r *Reader) read(seq uint64, count int) *model.Written {
 	if head, _ := r.state.AuditHead(); r.events[seq] != nil || seq == 0 || seq > head || r.err != nil {
 		return r.events[seq]
 	}
 	var events []model.Written
-	events, r.err = r.log.Read(seq-1, readAhead)
+	events, r.err = r.log.Read(seq-1, count)
 	bytes := 0
 	for i := range events {
 		bytes += eventOverhead + len(events[i].Record) + len(events[i].Overrides)
@@ -75,12 +81,16 @@ func (r *Reader) eventAt(seq uint64) *model.Written {
 
 // find yields the matching events that precede the event before, newest first. A before of 0 starts at the newest event.
 func (r *Reader) find(filter model.AuditFilter, before uint64) iter.Seq[*model.Written] {
-	maxPage := 256
-	if kind, _ := targetOf(&model.Audit{Target: filter.Target}); kind == model.ObjectSegment {
+	firstPage, maxPage := 1, 256
+	switch kind, _ := targetOf(&model.Audit{Target: filter.Target}); kind {
+	case model.ObjectSegment:
 		maxPage = 1 // one version can be many megabytes
+	case model.ObjectChange:
+		firstPage = 16 // all its events are needed, and each search visits every file of the archive
+	default:
 	}
 	return func(yield func(*model.Written) bool) {
-		for size, before := 1, before; r.err == nil; size = min(4*size, maxPage) {
+		for size, before := firstPage, before; r.err == nil; size = min(4*size, maxPage) {
 			var page []model.Written
 			page, r.err = r.log.Find(filter, before, size)
 			for i := range page {

@@ -56,7 +56,7 @@ func (r *Reader) AddReleases(selection *Selection) error {
 			add(scopedTarget{env.Tenant(), env.Key(), model.OwnerExperiment + x.Key})
 		}
 	}
-	starts := model.AuditFilter{Tenant: filter.Tenant, Environment: filter.Environment, Until: filter.Until}
+	starts := model.AuditFilter{Tenant: filter.Tenant, Environment: filter.Environment, Until: filter.Until, ReleasesOf: flag}
 	for _, starts.Verb = range []string{"rollout.start", "rollout.start.override", "experiment.start"} {
 		for w := range r.find(starts, 0) {
 			namesOtherFlag := len(w.Overrides) > len("{}") && !bytes.Contains(w.Overrides, model.MustEncode(flag))

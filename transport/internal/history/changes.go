@@ -90,7 +90,7 @@ func (p *Past) Changes(
 		}
 	}
 	step := func(write []model.Written) error { return cmp.Or(ctx.Err(), t.step(write)) }
-	if err := p.log.scan(ctx, p.point, p.env, p.seq, step); err != nil {
+	if err := p.scan(ctx, step); err != nil {
 		return nil, nil, err
 	}
 	for _, flag := range slices.Sorted(maps.Keys(t.flags)) {

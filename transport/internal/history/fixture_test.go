@@ -76,7 +76,7 @@ func (f *fixture) devEnvironment() *fsm.Environment {
 }
 
 func (f *fixture) loadPast(at Point) (*Past, error) {
-	return Load(f.t.Context(), f.store.State(), f.devEnvironment(), f.archive, at)
+	return Load(f.t.Context(), f.store.State(), f.devEnvironment(), f.archive, at, "")
 }
 
 func (f *fixture) mustLoadPast(at Point) *Past {

@@ -23,6 +23,7 @@ import (
 type Archive interface {
 	Head() (seq uint64, hash string)
 	Find(want model.AuditFilter, before uint64, limit int) ([]model.Written, error)
+	Select(filters []model.AuditFilter, after uint64, bytes int) (events []model.Written, scanned uint64, err error)
 	AuditEvents(after uint64, limit, bytes int) ([]model.Written, error)
 }
 
@@ -195,36 +196,51 @@ func (l *Log) Locate(p Point) (found model.Audit, err error) {
 	return found, nil
 }
 
-// scan calls visit with the events of each write to env that follows the event after, oldest first. It fails if any event is missing,
-// because a missing event may belong to env.
-func (l *Log) scan(ctx context.Context, p Point, env *fsm.Environment, after uint64, visit func([]model.Written) error) error {
+// scan calls visit with the matching events of each write that follows the event after, oldest first. It fails if any event is missing,
+// because a missing event may match.
+func (l *Log) scan(ctx context.Context, p Point, filters []model.AuditFilter, after uint64, visit func([]model.Written) error) error {
 	var write []model.Written
 	for after < l.head {
-		events, err := l.Read(after, pageEvents)
+		events, scanned, err := l.selectAfter(p, filters, after)
 		if err := cmp.Or(err, ctx.Err()); err != nil {
 			return err
 		}
-		for i := range events {
-			w := &events[i]
-			if w.Seq != after+1 {
-				return l.gapError(p, after, &w.Audit)
-			}
-			if after = w.Seq; w.Tenant != env.Tenant() || w.Environment != env.Key() {
-				continue
-			}
+		for _, w := range events {
 			if len(write) > 0 && write[0].Index != w.Index {
 				if err := visit(write); err != nil {
 					return err
 				}
 				write = nil
 			}
-			write = append(write, *w)
+			write = append(write, w)
 		}
+		after = scanned
 	}
 	if len(write) == 0 {
 		return nil
 	}
 	return visit(write)
+}
+
+// selectAfter returns the next events that match any filter, and the last event that the result covers.
+func (l *Log) selectAfter(p Point, filters []model.AuditFilter, after uint64) (events []model.Written, scanned uint64, err error) {
+	if after < l.archived {
+		events, scanned, err = l.archive.Select(filters, after, pageBytes)
+		if err != nil || scanned > after {
+			return slices.DeleteFunc(events, func(w model.Written) bool { return w.Seq > l.archived }), min(scanned, l.archived), err
+		}
+	}
+	page, err := l.Read(after, pageEvents)
+	for _, w := range page {
+		if w.Seq != after+1 {
+			return nil, 0, l.gapError(p, after, &w.Audit)
+		}
+		after = w.Seq
+		if slices.ContainsFunc(filters, func(f model.AuditFilter) bool { return f.Matches(&w.Audit) }) {
+			events = append(events, w)
+		}
+	}
+	return events, after, err
 }
 
 func (l *Log) gapError(p Point, after uint64, next *model.Audit) error {

@@ -55,6 +55,7 @@ type Past struct {
 	env     *fsm.Environment
 	point   Point
 	seq     uint64                // the newest audit event at or before the point
+	needed  map[node]bool         // the objects to reconstruct; nil: all
 	objects map[node]object       // the flags and segments that changed since; the others are as in env
 	changes map[node]*laterEvents // summary of the later events of each of those objects
 }
@@ -70,17 +71,20 @@ type laterEvents struct {
 	unknownAtEnd bool             // its last deletion has no recorded overrides
 }
 
-// Load reconstructs an environment of the state at a point. archive may be nil.
-func Load(ctx context.Context, state *fsm.State, env *fsm.Environment, archive Archive, at Point) (*Past, error) {
-	return load(ctx, state, env, archive, at, false)
+// Load reconstructs an environment of the state at a point. archive may be nil. Unless flag is empty, the result has only that flag and what
+// it has depended on since the point.
+func Load(ctx context.Context, state *fsm.State, env *fsm.Environment, archive Archive, at Point, flag string) (*Past, error) {
+	return load(ctx, state, env, archive, at, flag, false)
 }
 
 // LoadSince is like Load, but accepts a point before the environment's first write if nothing has expired. It then starts at that write.
-func LoadSince(ctx context.Context, state *fsm.State, env *fsm.Environment, archive Archive, since Point) (*Past, error) {
-	return load(ctx, state, env, archive, since, true)
+func LoadSince(ctx context.Context, state *fsm.State, env *fsm.Environment, archive Archive, since Point, flag string) (*Past, error) {
+	return load(ctx, state, env, archive, since, flag, true)
 }
 
-func load(ctx context.Context, state *fsm.State, env *fsm.Environment, archive Archive, at Point, allowEarlier bool) (*Past, error) {
+func load(
+	ctx context.Context, state *fsm.State, env *fsm.Environment, archive Archive, at Point, flag string, allowEarlier bool,
+) (*Past, error) {
 	if at.Revision > state.Index() {
 		return nil, unavailable(at, "it does not exist yet; the newest revision on this server is %d", state.Index())
 	}
@@ -91,7 +95,7 @@ func load(ctx context.Context, state *fsm.State, env *fsm.Environment, archive A
 	if err != nil {
 		return nil, err
 	}
-	p := &Past{log: log, env: env, point: at, objects: map[node]object{}, changes: map[node]*laterEvents{}}
+	p := &Past{log: log, env: env, point: at}
 	if err := p.locate(allowEarlier); err != nil {
 		return nil, err
 	}
@@ -99,6 +103,9 @@ func load(ctx context.Context, state *fsm.State, env *fsm.Environment, archive A
 		if x.AfterRevision >= p.Revision && at.compare(x.AfterRevision, x.After) <= 0 {
 			p.Notes = append(p.Notes, describeDiscardedPeriod(x))
 		}
+	}
+	if flag != "" {
+		return p, p.rewindFlag(ctx, flag)
 	}
 	return p, p.rewind(ctx)
 }
@@ -144,6 +151,7 @@ func (p *Past) locate(allowEarlier bool) error {
 
 // rewind finds the objects that changed after the point, and determines their definitions and overrides at the point.
 func (p *Past) rewind(ctx context.Context) error {
+	p.objects, p.changes = map[node]object{}, map[node]*laterEvents{}
 	anyUnrecorded := false // an event without recorded overrides may have changed those of any flag
 	later := func(n node) *laterEvents {
 		if p.changes[n] == nil {
@@ -151,7 +159,7 @@ func (p *Past) rewind(ctx context.Context) error {
 		}
 		return p.changes[n]
 	}
-	err := p.log.scan(ctx, p.point, p.env, p.seq, func(write []model.Written) error {
+	err := p.scan(ctx, func(write []model.Written) error {
 		for i := range write {
 			w := &write[i]
 			change, recorded, err := p.overrideChange(w)
@@ -186,7 +194,8 @@ func (p *Past) rewind(ctx context.Context) error {
 	}
 	// An unrecorded event does not always name its flag, but the snapshot knows which flags were served differently.
 	served := p.env.Snapshot()
-	for _, f := range served.Flags() {
+	flags, _ := p.currentObjects()
+	for _, f := range flags {
 		if _, revision, _ := served.Flag(f.Key()); revision > p.Revision {
 			later(flagNode(f.Key()))
 		}

@@ -27,7 +27,7 @@ func TestLoad_RejectsPointsOutsideHistory(t *testing.T) {
 	_, err = f.loadPast(Point{Revision: f.revision() + 1})
 	require.ErrorContains(t, err, "does not exist yet")
 
-	p, err := LoadSince(t.Context(), f.store.State(), f.devEnvironment(), f.archive, early)
+	p, err := LoadSince(t.Context(), f.store.State(), f.devEnvironment(), f.archive, early, "")
 	require.NoError(t, err, "nothing has expired, so the list of changes is complete")
 	require.Contains(t, p.Notes[0], "the retained history begins at")
 
@@ -59,7 +59,7 @@ func TestLoad_ReportsExpiredDefinitions(t *testing.T) {
 	for i := range 21 {
 		f.mustApply(f.putFlagServingCommand("busy", []string{"b", "a"}[i%2], `,"description":"edited"`))
 	}
-	_, err = LoadSince(t.Context(), f.store.State(), f.devEnvironment(), f.archive, expired)
+	_, err = LoadSince(t.Context(), f.store.State(), f.devEnvironment(), f.archive, expired, "")
 	require.ErrorContains(t, err, "the retained history begins at")
 
 	p := f.mustLoadPast(retained)

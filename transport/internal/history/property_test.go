@@ -211,6 +211,28 @@ func requireSameChanges(t *testing.T, served []servedState, p *Past, subject *ev
 	return len(lost)
 }
 
+// requireSameForEachFlag compares the reconstruction of each flag alone with that of the whole environment.
+func requireSameForEachFlag(t *testing.T, whole *Past, stored Archive, subject *evaluator.Context) {
+	describe := func(p *Past, key string) (lines []string) {
+		view, err := p.View()
+		require.NoError(t, err)
+		_, reason := view.Served(key)
+		changed, unknown, err := p.Changes(t.Context(), subject, key, 1000)
+		lines = append(lines, fmt.Sprint(describeEvaluation(view.Snapshot, key, subject), reason, unknown, err))
+		for _, f := range changed {
+			for _, c := range f.Changes {
+				lines = append(lines, fmt.Sprint(f.ChangedBack, c.Revision, describeResult(c.Before), describeResult(c.After), c.Causes))
+			}
+		}
+		return lines
+	}
+	for _, key := range randomFlagKeys {
+		alone, err := Load(t.Context(), whole.log.state, whole.env, stored, whole.point, key)
+		require.NoError(t, err)
+		require.Equal(t, describe(whole, key), describe(alone, key), key)
+	}
+}
+
 // Whatever is reconstructed equals what was served. With an archive that was written at the newest state version, everything is.
 func TestLoad_MatchesServedSnapshots(t *testing.T) {
 	for name, c := range map[string]struct {
@@ -234,11 +256,12 @@ func TestLoad_MatchesServedSnapshots(t *testing.T) {
 					if i%32 < 16 {
 						at = Point{Time: time.UnixMilli(served[i].at + 999)}
 					}
-					p, err := Load(t.Context(), f.store.State(), f.devEnvironment(), stored, at)
+					p, err := Load(t.Context(), f.store.State(), f.devEnvironment(), stored, at, "")
 					require.NoError(t, err, "seed %d", seed)
 					unknown += requireSameView(t, served[i], p)
 					if i%160 < 16 {
 						unknown += requireSameChanges(t, served[i:], p, userContext(t, fmt.Sprint("user-", seed%3)), causes)
+						requireSameForEachFlag(t, p, stored, userContext(t, fmt.Sprint("user-", seed%3)))
 					}
 				}
 			}

@@ -64,8 +64,8 @@ func (r *replay) define(changes *evaluator.Changes, n node, w *model.Written) (e
 		o = object{}
 	}
 	o.record = nil
-	if w.After != "" && model.RecordHash(w.Record) == w.After {
-		o.record = w.Record
+	if w.After != "" {
+		o.record = r.past.writtenRecord(w)
 	}
 	if edit, ok := fsm.MembershipEdit(o.record); ok {
 		o.record = nil
@@ -79,11 +79,8 @@ func (r *replay) define(changes *evaluator.Changes, n node, w *model.Written) (e
 				return false, err
 			}
 			o.record = edit.On(segment).Canonical()
-		}
-	}
-	if o.record == nil && w.After != "" {
-		if kept, _, _ := r.past.env.At(n.kind, n.key, w.Index); kept != nil {
-			o.record = kept.Record
+		} else {
+			o.record = r.past.retainedRecord(w)
 		}
 	}
 	o.recordLost = o.record == nil && w.After != ""

@@ -22,15 +22,15 @@ type Unknown struct{ Key, Reason string }
 
 // View compiles the environment as of the point. It shares the compiled forms of unchanged objects with the current snapshot.
 func (p *Past) View() (*View, error) {
-	now := p.env.Snapshot()
-	v := &View{Snapshot: evaluator.EmptySnapshot(now.Epoch()), unknown: map[node]string{}}
+	flags, segments := p.currentObjects()
+	v := &View{Snapshot: evaluator.EmptySnapshot(p.env.Snapshot().Epoch()), unknown: map[node]string{}}
 	changes := evaluator.Changes{Revision: p.Revision}
-	for _, f := range now.Flags() {
+	for _, f := range flags {
 		if _, changed := p.objects[flagNode(f.Key())]; !changed {
 			changes.Flags = append(changes.Flags, f)
 		}
 	}
-	for _, s := range now.Segments() {
+	for _, s := range segments {
 		if _, changed := p.objects[segmentNode(s.Key())]; !changed {
 			changes.Segments = append(changes.Segments, s)
 		}
@@ -123,7 +123,7 @@ func (v *View) Keys() []string {
 }
 
 // references returns the flags and segments that an object refers to directly.
-func references(s *evaluator.Snapshot, n node) (out []node) {
+func references(s *evaluator.Snapshot, n node) []node {
 	var refs evaluator.References
 	if n.kind == model.ObjectSegment {
 		if segment, _, ok := s.Segment(n.key); ok {
@@ -132,6 +132,10 @@ func references(s *evaluator.Snapshot, n node) (out []node) {
 	} else if flag, _, ok := s.Flag(n.key); ok {
 		refs = flag.References()
 	}
+	return nodesOf(refs)
+}
+
+func nodesOf(refs evaluator.References) (out []node) {
 	for _, r := range refs.Flags {
 		out = append(out, flagNode(r.Flag))
 	}

@@ -23,6 +23,7 @@ type AuditLog struct {
 
 // Limits on how much one forward query scans.
 const (
+	minScannedEvents = 256 // of one read from the ledger
 	maxScannedEvents = 20_000
 	maxScannedBytes  = 8 << 20
 )
@@ -112,8 +113,13 @@ func (l *AuditLog) EventsAfter(
 		}
 		return true
 	}
-	if kept := l.ledgerHead(state); scanned < kept {
-		rows, err := l.ledger.AuditEvents(scanned, maxScannedEvents, maxScannedBytes)
+	kept, scannedBytes := l.ledgerHead(state), 0
+	for scanned < kept {
+		if len(out) == limit || scanned-after >= maxScannedEvents || scannedBytes >= maxScannedBytes {
+			return out, scanned, nil
+		}
+		count := max(limit, minScannedEvents)
+		rows, err := l.ledger.AuditEvents(scanned, count, maxScannedBytes-scannedBytes)
 		if err != nil {
 			return nil, 0, err
 		}
@@ -121,8 +127,9 @@ func (l *AuditLog) EventsAfter(
 			if !take(&rows[i].Audit) {
 				return out, scanned, nil
 			}
+			scannedBytes += len(rows[i].Record)
 		}
-		if scanned < kept {
+		if len(rows) < count && scanned < kept { // the ledger has reached its limit of bytes
 			return out, scanned, nil
 		}
 	}

@@ -93,6 +93,11 @@ func (l *memoryLedger) Find(filter model.AuditFilter, before uint64, limit int) 
 	return found, l.err
 }
 
+// Select makes no progress, so that the caller continues with AuditEvents.
+func (*memoryLedger) Select(_ []model.AuditFilter, after uint64, _ int) ([]model.Written, uint64, error) {
+	return nil, after, nil
+}
+
 func (l *memoryLedger) AuditEvents(after uint64, limit, _ int) ([]model.Written, error) {
 	rows := l.archived()[after:]
 	return rows[:min(len(rows), cmp.Or(l.pageSize, limit))], l.err

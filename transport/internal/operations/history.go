@@ -48,7 +48,7 @@ func (h History) EvaluateAt(ctx context.Context, scope model.Scope, r *hoistv1.E
 		return nil, err
 	}
 	out := &hoistv1.EvaluateAtResponse{Position: h.Position(state)}
-	return out, h.withPast(ctx, state, scope, at, history.Load, func(_ *fsm.Environment, past *history.Past) error {
+	return out, h.withPast(ctx, state, scope, at, r.GetKey(), history.Load, func(_ *fsm.Environment, past *history.Past) error {
 		view, err := past.View()
 		if err != nil {
 			return err
@@ -115,7 +115,7 @@ func (h History) Changes(
 		return nil, err
 	}
 	out := &hoistv1.ResultChangesResponse{Position: h.Position(state)}
-	return out, h.withPast(ctx, state, scope, since, history.LoadSince, func(_ *fsm.Environment, past *history.Past) error {
+	return out, h.withPast(ctx, state, scope, since, r.GetKey(), history.LoadSince, func(_ *fsm.Environment, past *history.Past) error {
 		changed, unknown, err := past.Changes(ctx, subject, r.GetKey(), limit)
 		out.SelectedRevision, out.Notes = past.Revision, past.Notes
 		texts := slices.Clone(past.Notes)
@@ -188,7 +188,7 @@ func (h History) planRevert(
 ) (*hoistv1.DiffRevertResponse, *history.Plan, error) {
 	out := &hoistv1.DiffRevertResponse{Position: h.Position(state)}
 	var plan *history.Plan
-	err := h.withPast(ctx, state, scope, at, history.Load, func(env *fsm.Environment, past *history.Past) (err error) {
+	err := h.withPast(ctx, state, scope, at, "", history.Load, func(env *fsm.Environment, past *history.Past) (err error) {
 		checkFlag := func(f *evaluator.Flag) error { return h.audit.checkEndDatesKnown(ctx, state, env, f, past.Revision) }
 		if plan, err = past.Revert(ctx, by, checkFlag); err != nil {
 			return err
@@ -230,10 +230,11 @@ func (h History) stateAt(ctx context.Context, at history.Point) (*fsm.State, err
 }
 
 // loadFunc is the type of history.Load and history.LoadSince.
-type loadFunc func(context.Context, *fsm.State, *fsm.Environment, history.Archive, history.Point) (*history.Past, error)
+type loadFunc func(context.Context, *fsm.State, *fsm.Environment, history.Archive, history.Point, string) (*history.Past, error)
 
-// withPast reconstructs an environment of state at a point and calls use with it. It limits how many calls do so at once.
-func (h History) withPast(ctx context.Context, state *fsm.State, scope model.Scope, at history.Point, load loadFunc,
+// withPast reconstructs an environment of state at a point, or only one flag, and calls use with it. It limits how many calls do so at
+// once.
+func (h History) withPast(ctx context.Context, state *fsm.State, scope model.Scope, at history.Point, flag string, load loadFunc,
 	use func(*fsm.Environment, *history.Past) error) error {
 	env, err := source.FindEnvironment(state, scope)
 	if err != nil {
@@ -246,7 +247,7 @@ func (h History) withPast(ctx context.Context, state *fsm.State, scope model.Sco
 		return err
 	}
 	defer h.audit.replays.release()
-	past, err := load(ctx, state, env, h.audit.ledger, at)
+	past, err := load(ctx, state, env, h.audit.ledger, at, flag)
 	if err != nil {
 		return err
 	}

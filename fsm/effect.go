@@ -17,10 +17,9 @@ import (
 type WriteEffect struct {
 	Before, After *EnvironmentView
 
-	written        func() (nodes []string, complete bool) // the items that may differ, in any order and possibly repeated
-	rewritten      map[string]bool                        // the nodes that were written again since; nil until referrers needs them
-	extraReferrers map[string][]string                    // the references that those nodes had, by the node that they refer to
-	ringFlags      map[string][]string                    // the flag nodes with rollouts, by the segments of their rings; nil until needed
+	written   func() (nodes []string, complete bool) // the items that may differ, in any order and possibly repeated
+	rewritten *rewrittenReferences                   // nil until referrers needs it
+	ringFlags map[string][]string                    // the flag nodes with rollouts, by the segments of their rings; nil until needed
 }
 
 // EffectAt returns the effect of the write at a revision, as far as the histories of the items still reach.

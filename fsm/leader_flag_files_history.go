@@ -25,10 +25,16 @@ type itemHistory struct {
 	current  []byte
 	created  uint64 // 0 if the item does not exist
 
+	compared *[]comparedPair // the results of differences, because a merge needs the same ones repeatedly; may be nil
+}
+
+type comparedPair struct {
+	before, after []byte
+	differences   []merge.Difference
 }
 
 func (d *definitions) historyOf(kind model.ObjectKind, key string) itemHistory {
-	h := itemHistory{kind: kind, node: nodeName(kind, key), versions: d.versions(kind, key)}
+	h := itemHistory{kind: kind, node: nodeName(kind, key), versions: d.versions(kind, key), compared: new([]comparedPair)}
 	if it, exists := d.item(kind, key); exists {
 		h.current, h.created = it.fullVersion().Record, it.Created
 	}
@@ -65,7 +71,18 @@ func (h itemHistory) differences(before, after []byte) []merge.Difference {
 		return nil
 	case before == nil || after == nil:
 		return []merge.Difference{{}}
-	case h.kind == model.ObjectSegment:
+	case h.compared == nil:
+		return h.compare(before, after)
+	}
+	at := slices.IndexFunc(*h.compared, func(p comparedPair) bool { return bytes.Equal(p.before, before) && bytes.Equal(p.after, after) })
+	if at < 0 {
+		at, *h.compared = len(*h.compared), append(*h.compared, comparedPair{before, after, h.compare(before, after)})
+	}
+	return slices.Clone((*h.compared)[at].differences)
+}
+
+func (h itemHistory) compare(before, after []byte) []merge.Difference {
+	if h.kind == model.ObjectSegment {
 		return merge.SegmentDifferences(mustDecodeSegment(before), mustDecodeSegment(after))
 	}
 	old := mustDecodeFlag(before)

@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"github.com/hoistflags/hoist/evaluator"
+	"github.com/hoistflags/hoist/evaluator/pmap"
 	"github.com/hoistflags/hoist/fsm/definitions/direction"
 	"github.com/hoistflags/hoist/fsm/model"
 	"github.com/hoistflags/hoist/fsm/replay/verdict"
@@ -65,15 +66,46 @@ func judgeSchedule(served *evaluator.Flag, x model.Override, follows *evaluator.
 }
 
 // ScheduleNotice returns why a waiting one-time schedule no longer does what its author was shown, or "".
-func (e *Environment) ScheduleNotice(x model.Override) string {
-	skipped, hasLostEffect := e.forecastSchedule(x)
+func (e *Environment) ScheduleNotice(x model.Override) string { return noticeOf(e.forecastSchedule(x)) }
+
+func noticeOf(skipped string, hasLostEffect bool) string {
 	return cmp.Or(skipped, ifElse(hasLostEffect, "it no longer changes what any user gets", ""))
+}
+
+// SchedulesAffectedSince returns those of Scheduled whose blocker or notice can differ in an earlier version of the environment, in the
+// same order. Both depend only on the schedule's flag, on its overrides, and on the scheduled requests. A nil earlier selects all.
+func (e *Environment) SchedulesAffectedSince(earlier *Environment) (affected []model.Override) {
+	if earlier == nil {
+		return e.Scheduled()
+	}
+	hasSameRequests := slices.Equal(e.ScheduledChanges(), earlier.ScheduledChanges())
+	pmap.All(e.overrides, func(flag string, overrides []model.Override, _ uint64) bool {
+		now, _ := e.item(model.ObjectFlag, flag)
+		then, _ := earlier.item(model.ObjectFlag, flag)
+		old := earlier.Overrides(flag) // lists are replaced, and never modified
+		isSame := now == then && len(old) == len(overrides) && (len(old) == 0 || &old[0] == &overrides[0])
+		for _, x := range overrides {
+			if x.Schedule == nil || x.Schedule.Declared() {
+				continue
+			}
+			if !isSame || !hasSameRequests && e.followsScheduledChange(x) != earlier.followsScheduledChange(x) {
+				affected = append(affected, x)
+			}
+		}
+		return true
+	})
+	slices.SortFunc(affected, compareNewestChangeFirst)
+	return affected
 }
 
 // forecastSchedule is judgeSchedule for a later run, after the earlier schedules of the flag. It finds nothing while a request for the
 // flag is scheduled before it.
 func (e *Environment) forecastSchedule(x model.Override) (skipped string, hasLostEffect bool) {
-	if !awaitsVerdict(x) || e.storedFlag(x.Flag) == nil || e.followsScheduledChange(x) {
+	if !awaitsVerdict(x) || e.followsScheduledChange(x) {
+		return "", false
+	}
+	flag := e.storedFlag(x.Flag)
+	if flag == nil {
 		return "", false
 	}
 	overrides := e.Overrides(x.Flag)
@@ -82,7 +114,7 @@ func (e *Environment) forecastSchedule(x model.Override) (skipped string, hasLos
 			other.Schedule.Start > x.Schedule.Start || other.Schedule.Start == x.Schedule.Start && other.Controls == model.TargetEnabled
 	})
 	slices.SortStableFunc(steps, func(a, b model.Override) int { return cmp.Compare(a.Schedule.Start, b.Schedule.Start) })
-	served, follows := direction.Lasting(e.storedFlag(x.Flag), overrides), map[string]*evaluator.Serve{}
+	served, follows := direction.Lasting(flag, overrides), map[string]*evaluator.Serve{}
 	for _, step := range append(steps, x) {
 		skipped, hasLostEffect = "", false
 		if awaitsVerdict(step) {

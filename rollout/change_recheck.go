@@ -49,7 +49,7 @@ func (s *session) recheckChanges(now time.Time, state *fsm.State) time.Time {
 		if checked[at].env == env {
 			continue
 		}
-		if len(env.WatchedChanges())+len(env.Scheduled()) > 0 {
+		if len(env.WatchedChanges()) > 0 || len(env.SchedulesAffectedSince(checked[at].env)) > 0 {
 			changed = append(changed, env)
 		} else {
 			checked[at].env = env
@@ -77,6 +77,7 @@ func (s *session) recheckChanges(now time.Time, state *fsm.State) time.Time {
 
 // recheckEnvironment proposes the action "recheck" for each request that needs it, and reports whether all proposals succeeded.
 func (s *session) recheckEnvironment(now time.Time, state *fsm.State, env *fsm.Environment, result *checkedEnvironment) bool {
+	schedules := env.SchedulesAffectedSince(result.env)
 	result.env = env
 	for c := range result.watcher.Outdated(s.ctx, state, env, now) {
 		recheck := fsm.TransitionChange{
@@ -89,16 +90,16 @@ func (s *session) recheckEnvironment(now time.Time, state *fsm.State, env *fsm.E
 			}
 		}
 	}
-	if !s.recheckSchedules(env) {
+	if !s.recheckSchedules(env, schedules) {
 		result.env = nil
 	}
 	return result.env != nil
 }
 
 // recheckSchedules stores the new notice of each waiting schedule, and reports whether all proposals succeeded.
-func (s *session) recheckSchedules(env *fsm.Environment) (ok bool) {
+func (s *session) recheckSchedules(env *fsm.Environment, schedules []model.Override) (ok bool) {
 	ok = true
-	for _, x := range env.Scheduled() {
+	for _, x := range schedules {
 		if x.Done() || env.ScheduleNotice(x) == x.Progress.Notice {
 			continue
 		}

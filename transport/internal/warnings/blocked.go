@@ -140,11 +140,12 @@ func releasedChanges(before, after *fsm.Environment, now int64) (warnings proble
 }
 
 func newlyBlockedSchedules(before, after *fsm.Environment) (warnings problem.List) {
-	for _, x := range after.Scheduled() {
-		if why := after.ScheduleBlocker(x); why != "" && before.ScheduleBlocker(x) == "" {
+	for _, x := range after.SchedulesAffectedSince(before) {
+		why, notice := after.ScheduleOutlook(x)
+		if why != "" && before.ScheduleBlocker(x) == "" {
 			warnings = append(warnings,
 				problem.New(problem.Blocked, "schedule %s: %s", x.Schedule.ID, why).About(objectSchedule, x.Schedule.ID))
-		} else if notice := after.ScheduleNotice(x); why == "" && notice != "" && before.ScheduleNotice(x) == "" {
+		} else if notice != "" && before.ScheduleNotice(x) == "" {
 			warnings = append(warnings, problem.New(problem.Weakened, "this write changes the effect of schedule %s: %s",
 				x.Schedule.ID, notice).About(objectSchedule, x.Schedule.ID))
 		}

@@ -9,6 +9,7 @@ import (
 	"github.com/hoistflags/hoist/fsm"
 	"github.com/hoistflags/hoist/fsm/model"
 	"github.com/hoistflags/hoist/internal/admission/changecheck"
+	"github.com/hoistflags/hoist/internal/explain/effect"
 	"github.com/hoistflags/hoist/internal/leader/coverage"
 	"github.com/hoistflags/hoist/transport/internal/changereview"
 	"github.com/hoistflags/hoist/transport/internal/problem"
@@ -68,7 +69,24 @@ func applyWarnings(ctx context.Context, state *fsm.State, env *fsm.Environment, 
 		subject:  "applying this request",
 		wait:     EffectWait,
 	}
+	if applied, ok := after.Environment(env.Tenant(), env.Key()); ok {
+		f.unreached = unreachedByRequest(after, applied, applied.EffectAt(receipt.Revision), c)
+	}
 	return f.warnings(ctx)
+}
+
+// unreachedByRequest returns the IDs of the scheduled requests that the write of the request c cannot affect. env is the result of that
+// write.
+func unreachedByRequest(state *fsm.State, env *fsm.Environment, write *fsm.WriteEffect, c *fsm.Change) map[string]bool {
+	scheduled := env.ScheduledChanges()
+	if len(scheduled) == 0 || !isPlainRequest(c) {
+		return nil
+	}
+	reached, unreached := effect.ReachedRequests(state, write), map[string]bool{}
+	for _, other := range scheduled {
+		unreached[other.ID] = !reached[other.ID] && !state.Stale(env, other)
+	}
+	return unreached
 }
 
 // emptiedStepWarnings names the planned steps that would lose their effect if a request that awaits approval were applied now. after is
@@ -79,15 +97,19 @@ func emptiedStepWarnings(ctx context.Context, state *fsm.State, before, after *f
 	}
 	ctx, cancel := context.WithTimeout(ctx, EffectWait)
 	defer cancel()
+	unreached := unreachedByRequest(state, after, fsm.EffectBetween(before, after), c)
 	for _, other := range after.ScheduledChanges() {
+		if unreached[other.ID] {
+			continue
+		}
 		if ctx.Err() != nil {
 			return append(
 				warnings,
 				problem.New(problem.PartialData, "not all scheduled requests were checked, so some may lose their effect"),
 			)
 		}
-		effect := coverage.Of(state, after, other, time.Now())
-		if other.Notice == "" && effect.Inputs() != state.EffectInputs(before, other) && effect.HasLostEffect() {
+		planned := coverage.Of(state, after, other, time.Now())
+		if other.Notice == "" && planned.Inputs() != state.EffectInputs(before, other) && planned.HasLostEffect() {
 			warnings = append(
 				warnings,
 				problem.New(problem.Weakened, "once this request is applied, %s no longer changes what any user gets",
@@ -95,7 +117,7 @@ func emptiedStepWarnings(ctx context.Context, state *fsm.State, before, after *f
 			)
 		}
 	}
-	for _, x := range after.Scheduled() {
+	for _, x := range after.SchedulesAffectedSince(before) {
 		if notice := after.ScheduleNotice(x); notice != "" && before.ScheduleNotice(x) == "" {
 			warnings = append(warnings, problem.New(problem.Weakened, "applying this request changes the effect of schedule %s: %s",
 				x.Schedule.ID, notice).About(objectSchedule, x.Schedule.ID))

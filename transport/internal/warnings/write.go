@@ -57,7 +57,7 @@ type commandSummary struct {
 	restores          bool
 	abortsRollout     bool
 	isEmptyBatch      bool
-	changesOnlyItems  bool         // see the function of that name
+	changesOnlyItems  bool         // see the function of that name, and decidesPlainRequest
 	kills             bool         // the command is a kill, or fires a trigger
 	commandWarnings   problem.List // follow from the command alone
 	urgentWarnings    problem.List // replace the checks against clients
@@ -75,7 +75,7 @@ func (w *Write) SetCommand(state *fsm.State, cmd fsm.Command) {
 	w.movesEnvironments = cmd.Verb() == fsm.OrderEnvironments{}.Verb() || cmd.Verb() == fsm.DeleteEnvironment{}.Verb()
 	batch, isBatch := cmd.(fsm.Batch)
 	w.isEmptyBatch = isBatch && len(batch.Commands) == 0
-	w.changesOnlyItems = changesOnlyItems(cmd)
+	w.changesOnlyItems = changesOnlyItems(cmd) || decidesPlainRequest(state, cmd)
 	switch cmd.(type) {
 	case fsm.Kill, fsm.KillRollouts, fsm.FireTrigger:
 		w.kills = true
@@ -132,6 +132,25 @@ func changesOnlyItems(cmd fsm.Command) bool {
 	}
 	object := fsm.TargetOf(cmd).Object
 	return object == model.ObjectFlag || object == model.ObjectSegment
+}
+
+// decidesPlainRequest reports whether a command acts on a plain request, and leaves it without a start time.
+func decidesPlainRequest(state *fsm.State, cmd fsm.Command) bool {
+	action, ok := cmd.(fsm.TransitionChange)
+	if !ok || action.Action == fsm.ChangeActionSchedule || action.Action == fsm.ChangeActionRollback {
+		return false
+	}
+	_, c, exists := state.Change(action.Tenant, action.ID)
+	return exists && isPlainRequest(c)
+}
+
+// isPlainRequest reports whether an open request has no start time, and changes only what changesOnlyItems allows. It then affects the
+// scheduled requests like a direct write.
+func isPlainRequest(c *fsm.Change) bool {
+	if !c.Open() || c.StartTime() != 0 || c.Oversized() || c.Reverts != "" {
+		return false
+	}
+	return c.Kind == fsm.ChangePromotion || c.Kind == fsm.ChangeEdit && changesOnlyItems(fsm.Batch{Commands: c.Commands()})
 }
 
 // MayLaunch reports whether the command can give a rollout or an experiment control of a flag.

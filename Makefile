@@ -477,6 +477,10 @@ bench-kills: build $(contract_packages) ## Time a kill from a server's fault to 
 bench-overload: build ## Measure kills and failover under overload beside a release, in six minutes: ROWS=killed,silent REPEAT=9 for a part
 	@cd bench && $(GO) run ./overload -hoist $(abspath $(BIN)) -rows '$(ROWS)' $(REPEAT:%=-rounds %)
 
+.PHONY: bench-width
+bench-width: build ## Measure each operation on a small and a large installation: ROWS='audit|history' for a part, BASELINE=COMMIT to compare
+	@cd bench && $(GO) run ./width -hoist $(abspath $(BIN)) -rows '$(ROWS)' -baseline '$(BASELINE)' $(REPEAT:%=-rounds %)
+
 bench-python: build bin/bench-python ## Measure the Python SDK beside those of LaunchDarkly, Unleash and GrowthBook
 	@PYTHONPATH=sdk/python/src bin/bench-python/bin/python bench/python/evaluators.py $(BIN)
 

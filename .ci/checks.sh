@@ -72,6 +72,7 @@ check spring-boot-3.3 release -    mvn                                 make_targ
 check spring-boot-3.5 release -    mvn                                 make_target frameworks SDK=java SPRING_BOOT_3=3.5.16
 check bench-kills     release -    hoist,debian,haproxy,npm,python3    make_slow_target bench-kills
 check bench-reports   release -    hoist                               make_target bench-reports
+check bench-width     release -    hoist                               make_slow_target bench-width
 check quota           release -    -                                   make_slow_target quota
 check sim-bugs        release -    -                                   make_target sim-bugs
 check growthbook      release -    python3                             go -C bench test -vet=off -v -count=1 -run '^TestStatistics_' .
@@ -142,7 +143,7 @@ check_web_dist() {
 		{ echo "web/dist was out of date and has been rebuilt; add it with: git add web/dist"; return 1; }
 }
 
-test_tools() { .ci/test.sh && go -C bench test -vet=off ./tables ./overload; }
+test_tools() { .ci/test.sh && go -C bench test -vet=off ./tables ./overload ./width; }
 
 run_contract_tests() {
 	if [ -d bin/runtimes/oldest ]; then make_target contract-oldest; else make_target contract; fi

@@ -9,6 +9,7 @@ require (
 	github.com/hoistflags/hoist v0.0.0
 	github.com/launchdarkly/go-sdk-common/v3 v3.1.0
 	github.com/launchdarkly/go-server-sdk-evaluation/v3 v3.0.1
+	golang.org/x/sys v0.51.0
 )
 
 require (

@@ -40,7 +40,7 @@ func Output(cmd *exec.Cmd) (string, error) {
 	return strings.TrimRight(string(out), "\n"), err
 }
 
-// Request sends a JSON request to the HTTP API and returns the body of the response. Any status other than 200 is an error.
+// Request sends a JSON request to the HTTP API and returns the body of the response. Any status other than 2xx is an error.
 func Request(ctx context.Context, method, url, token, body string) (string, error) {
 	request, err := http.NewRequestWithContext(ctx, method, url, strings.NewReader(body))
 	if err != nil {
@@ -53,7 +53,7 @@ func Request(ctx context.Context, method, url, token, body string) (string, erro
 		return "", err
 	}
 	result, err := io.ReadAll(response.Body)
-	if response.StatusCode != http.StatusOK {
+	if response.StatusCode >= http.StatusMultipleChoices {
 		err = fmt.Errorf("%s: %s: %s", request.URL.Path, response.Status, result)
 	}
 	return string(result), errors.Join(err, response.Body.Close())

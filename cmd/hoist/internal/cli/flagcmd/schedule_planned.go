@@ -58,6 +58,18 @@ func fetchHeldPlans(ctx context.Context, n *remote.Node, flag string) []heldPlan
 	return heldPlansOf(list)
 }
 
+// listPlansWith returns a list that has the plans with the IDs, if they exist. It tries the held plans first, because a complete list costs
+// the server a forecast of every schedule.
+func listPlansWith(ctx context.Context, n *remote.Node, ids []string) (*hoistv1.ListSchedulesResponse, error) {
+	list, err := n.Schedules.List(ctx, &hoistv1.ListSchedulesRequest{Environment: n.Environment, Status: string(model.ScheduleHeld)})
+	held := heldPlansOf(list)
+	isMissing := func(id string) bool { return !slices.ContainsFunc(held, func(p heldPlan) bool { return p.id == id }) }
+	if err == nil && !slices.ContainsFunc(ids, isMissing) {
+		return list, nil
+	}
+	return n.Schedules.List(ctx, &hoistv1.ListSchedulesRequest{Environment: n.Environment})
+}
+
 // noteHeldPlans names each stop of a list with the command that resumes its plans.
 func noteHeldPlans(ctx context.Context, a *command.App, n *remote.Node, list *hoistv1.ListSchedulesResponse) {
 	var reasons []string
@@ -93,7 +105,7 @@ approvers again, and the values of a request replace those that conflict with it
 		},
 	}
 	c.RunE = a.Connected(func(ctx context.Context, n *remote.Node, args []string) error {
-		list, err := n.Schedules.List(ctx, &hoistv1.ListSchedulesRequest{Environment: n.Environment})
+		list, err := listPlansWith(ctx, n, args)
 		if err != nil {
 			return err
 		}

@@ -34,6 +34,7 @@ var scopeDecisions = map[string]scopeDecision{
 	"Experiment":   {unlimited: "Get List Watch ListMetrics Plan", limited: "Put Move Delete PutMetric DeleteMetric"},
 	"Flag":         {unlimited: "List Get History Stale Merge", limited: "Put SetEnabled SetArchived EditTags Kill Unkill Delete Restore"},
 	"Guard":        {unlimited: "Get List", limited: "Cancel Measure Accept"},
+	"Inbox":        {unlimited: "Get"},
 	"History":      {unlimited: "EvaluateAt Changes DiffRevert", limited: "Revert"},
 	"Manifest":     {unlimited: "Diff Export", limited: "Apply"},
 	"Member":       {unlimited: "List", denied: "Offboard"},

@@ -66,6 +66,9 @@ var Procedures = map[string]Permission{
 	hoistv1connect.EnvironmentServiceSetPolicyProcedure: {Verb: fsm.SetPolicy{}.Verb()},
 	hoistv1connect.EnvironmentServiceOrderProcedure:     {Verb: fsm.OrderEnvironments{}.Verb()},
 
+	// The inbox has the environments that the token covers.
+	hoistv1connect.InboxServiceGetProcedure: {Verb: fsm.VerbReadConfig, ByApply: true},
+
 	// The environment of a change request or promotion is known only after looking up its ID.
 	hoistv1connect.ChangeServiceGetProcedure:        {Verb: fsm.VerbReadConfig, ByApply: true},
 	hoistv1connect.ChangeServiceListProcedure:       {Verb: fsm.VerbReadConfig, ByApply: true},

@@ -53,12 +53,11 @@ func (s changeService) List(ctx context.Context, r *hoistv1.ListChangesRequest) 
 		}
 	}
 	out := &hoistv1.ListChangesResponse{Position: s.position(state)}
-	for _, v := range operations.ListChanges(state, caller) {
-		c := v.Change
-		if c.Kind == fsm.ChangePromotion || r.GetEnvironment() != "" && v.Environment.Key() != r.GetEnvironment() ||
-			r.GetStatus() != "" && !strings.EqualFold(string(c.Status), r.GetStatus()) || r.GetOpen() && !c.Open() {
-			continue
-		}
+	matches := func(env *fsm.Environment, c *fsm.Change) bool {
+		return c.Kind != fsm.ChangePromotion && (r.GetEnvironment() == "" || env.Key() == r.GetEnvironment()) &&
+			(r.GetStatus() == "" || strings.EqualFold(string(c.Status), r.GetStatus())) && (!r.GetOpen() || c.Open())
+	}
+	for _, v := range operations.ListChanges(state, caller, matches) {
 		out.Changes = append(out.Changes, encodeChange(v, false))
 	}
 	return out, nil

@@ -38,7 +38,8 @@ func (s guardService) List(ctx context.Context, r *hoistv1.ListGuardsRequest) (*
 	if err != nil {
 		return nil, err
 	}
-	return s.ops.List(s.store.State(), caller.Scope(r.GetEnvironment()), r.GetStatus())
+	return s.ops.List(s.store.State(), caller.Scope(r.GetEnvironment()), r.GetStatus(),
+		operations.Page{Limit: r.GetLimit(), Cursor: r.GetCursor()})
 }
 
 // Cancel implements hoistv1connect.GuardServiceHandler.

@@ -80,7 +80,7 @@ func (s scheduleService) List(ctx context.Context, r *hoistv1.ListSchedulesReque
 		return nil, err
 	}
 	env, _ = held.Environment(env.Tenant(), env.Key())
-	found, err := operations.ListSchedules(env, r.GetFlag(), r.GetStatus())
+	found, _, err := operations.ListSchedules(env, r.GetFlag(), r.GetStatus(), operations.Page{})
 	planned := operations.ListPlannedWrites(held, env, r.GetFlag(), r.GetStatus())
 	return &hoistv1.ListSchedulesResponse{Schedules: found, PlannedWrites: planned, Position: s.position(state)}, err
 }

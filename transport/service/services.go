@@ -139,6 +139,7 @@ func (s *Services) Connect(common ...connect.HandlerOption) []Mounted {
 		newMounted(hoistv1connect.NewUsageServiceHandler(usageService{h, ops.Usage}, common...)),
 		newMounted(hoistv1connect.NewChangeServiceHandler(changeService{h, ops.Changes}, common...)),
 		newMounted(hoistv1connect.NewGuardServiceHandler(guardService{h, ops.Guards}, common...)),
+		newMounted(hoistv1connect.NewInboxServiceHandler(inboxService{h}, common...)),
 		newMounted(hoistv1connect.NewPromotionServiceHandler(promotionService{h, ops.Changes}, common...)),
 		newMounted(hoistv1connect.NewScheduleServiceHandler(scheduleService{h, ops.Schedules}, common...)),
 		newMounted(hoistv1connect.NewTokenServiceHandler(tokenService{

@@ -1,1 +1,1 @@
-import"./chunk-5G5HPH4Y.js";
+import"./chunk-MRIGCWUV.js";

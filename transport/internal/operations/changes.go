@@ -1,9 +1,7 @@
 package operations
 
 import (
-	"cmp"
 	"context"
-	"fmt"
 	"math"
 	"slices"
 	"time"
@@ -163,34 +161,34 @@ func (changes Changes) View(caller auth.Caller, id string, find ChangeFinder, re
 	return &ChangeView{State: state, Environment: env, Change: c, caller: caller, receipt: receipt}, nil
 }
 
-// ListChanges returns the change requests and promotions of all environments that the caller's token covers, newest first.
-func ListChanges(state *fsm.State, caller auth.Caller) (out []*ChangeView) {
-	for _, env := range caller.Environments(state) {
-		for _, c := range env.Changes() {
-			out = append(out, &ChangeView{State: state, Environment: env, Change: state.WithRequiredApprovals(env, c), caller: caller})
-		}
-	}
-	slices.SortStableFunc(out, func(a, b *ChangeView) int {
-		return cmp.Or(cmp.Compare(b.Change.Created, a.Change.Created), cmp.Compare(a.Change.ID, b.Change.ID))
-	})
-	return out
+// ChangeFilter reports whether a list includes a change request or promotion.
+type ChangeFilter func(*fsm.Environment, *fsm.Change) bool
+
+// ListChanges returns the matching change requests and promotions of all environments that the caller's token covers, newest first.
+func ListChanges(state *fsm.State, caller auth.Caller, matches ChangeFilter) []*ChangeView {
+	all, _ := PageOfChanges(state, caller, "", math.MaxInt, matches)
+	return all
 }
 
-// PageOfChanges returns one page of the change requests and promotions that match, newest first, and the next cursor.
-func PageOfChanges(
-	state *fsm.State, caller auth.Caller, cursor string, size int, matches func(*ChangeView) bool,
-) (page []*ChangeView, next string) {
-	all := ListChanges(state, caller)
-	for _, v := range all[PageStart(len(all), cursor, func(i int) string { return changeSortKey(all[i].Change) }):] {
-		if !matches(v) {
-			continue
-		}
-		if len(page) == size {
-			return page, PageToken(changeSortKey(page[size-1].Change))
-		}
-		page = append(page, v)
+// PageOfChanges returns up to size of the results of ListChanges that follow the cursor, and the cursor of the next page.
+func PageOfChanges(state *fsm.State, caller auth.Caller, cursor string, size int, matches ChangeFilter) (page []*ChangeView, next string) {
+	type stored struct {
+		env    *fsm.Environment
+		change *fsm.Change
 	}
-	return page, ""
+	var found []stored
+	for _, env := range caller.Environments(state) {
+		for _, c := range env.Changes() {
+			if matches(env, c) {
+				found = append(found, stored{env, c})
+			}
+		}
+	}
+	found, next = cutPage(found, cursor, size, func(s stored) ListKey { return ListKey{s.change.Created, s.change.ID} })
+	for _, s := range found {
+		page = append(page, &ChangeView{State: state, Environment: s.env, Change: state.WithRequiredApprovals(s.env, s.change), caller: caller})
+	}
+	return page, next
 }
 
 // FindChange returns a change request or promotion, if the caller may read its environment.
@@ -206,12 +204,6 @@ func FindChange(state *fsm.State, caller auth.Caller, id string) (*fsm.Environme
 
 // ChangeFinder is the type of FindChange and FindPromotion.
 type ChangeFinder func(state *fsm.State, caller auth.Caller, id string) (*fsm.Environment, *fsm.Change, error)
-
-// changeSortKey returns a key that sorts the newest change first. A cursor holds this key instead of an ID, so it stays valid after its
-// change is dropped from the state.
-func changeSortKey(c *fsm.Change) string {
-	return fmt.Sprintf("%020d %s", math.MaxUint64-c.Created, c.ID)
-}
 
 // Valid values of the status filters.
 var (

@@ -422,7 +422,7 @@ func TestPageOfChanges_ContinuesAtCursor(t *testing.T) {
 		ids = append(ids, f.openChangeOf(dev, fsm.PutFlag{Scope: dev, Flag: booleanFlag(t, key)}))
 	}
 	page := func(cursor string) (found []string, next string) {
-		views, next := operations.PageOfChanges(f.state(), f.admin, cursor, 2, func(*operations.ChangeView) bool { return true })
+		views, next := operations.PageOfChanges(f.state(), f.admin, cursor, 2, func(*fsm.Environment, *fsm.Change) bool { return true })
 		for _, v := range views {
 			found = append(found, v.Change.ID)
 		}

@@ -78,7 +78,7 @@ func (f *fixture) willServeOn(scope model.Scope, flag, key string, hours int) bo
 }
 
 func (f *fixture) listedSchedules() []*hoistv1.Schedule {
-	list, err := operations.ListSchedules(f.env(dev), "", "")
+	list, _, err := operations.ListSchedules(f.env(dev), "", "", operations.Page{})
 	require.NoError(f.t, err)
 	return list
 }

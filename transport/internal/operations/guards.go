@@ -2,6 +2,7 @@ package operations
 
 import (
 	"context"
+	"slices"
 	"strings"
 
 	"github.com/hoistflags/hoist/fsm"
@@ -33,7 +34,7 @@ func FindGuard(state *fsm.State, caller auth.Caller, id string) (*hoistv1.Guard,
 }
 
 // List returns the guards of an environment that have a status or an outcome, or all if it is empty.
-func (guards Guards) List(state *fsm.State, scope model.Scope, status string) (*hoistv1.ListGuardsResponse, error) {
+func (guards Guards) List(state *fsm.State, scope model.Scope, status string, page Page) (*hoistv1.ListGuardsResponse, error) {
 	var known []string
 	for _, one := range model.GuardStatuses() {
 		known = append(known, string(one))
@@ -47,11 +48,16 @@ func (guards Guards) List(state *fsm.State, scope model.Scope, status string) (*
 		return nil, err
 	}
 	out := &hoistv1.ListGuardsResponse{Position: guards.Position(state)}
-	for _, g := range env.Guards() {
+	found := slices.DeleteFunc(env.Guards(), func(g *model.Guard) bool {
 		hasOutcome := !g.Undone && strings.EqualFold(status, sentence.GuardOutcome(g)) // REVERTED selects only that status
-		if status == "" || strings.EqualFold(status, string(g.Status)) || hasOutcome {
-			out.Guards = append(out.Guards, encodeGuard(state, env, g, false))
-		}
+		return status != "" && !strings.EqualFold(status, string(g.Status)) && !hasOutcome
+	})
+	found, out.NextCursor, err = PageOf(found, page, func(g *model.Guard) ListKey { return ListKey{g.Revision, g.ID} })
+	if err != nil {
+		return nil, err
+	}
+	for _, g := range found {
+		out.Guards = append(out.Guards, encodeGuard(state, env, g, false))
 	}
 	return out, nil
 }

@@ -23,7 +23,11 @@ import (
 // ListPlannedWrites returns the live rollouts, and the requests and promotions that are held or have a start time, the earliest first. An
 // empty filter matches all.
 func ListPlannedWrites(state *fsm.State, env *fsm.Environment, flag, status string) (list []*hoistv1.PlannedWrite) {
+	onlyHeld := strings.EqualFold(status, string(model.ScheduleHeld))
 	for _, c := range env.Changes() {
+		if onlyHeld && c.Hold == nil { // its status would cost a dry run
+			continue
+		}
 		if c.Open() && (c.StartTime() != 0 || c.Hold != nil) && (flag == "" || slices.Contains(state.FlagsWrittenBy(env, c), flag)) {
 			list = append(list, plannedRequest(state, env, c))
 		}

@@ -110,14 +110,14 @@ func ListPromotions(
 		return nil, "", err
 	}
 	is := func(filter, value string) bool { return filter == "" || strings.EqualFold(filter, value) }
-	page, next = PageOfChanges(state, caller, r.GetPageToken(), size, func(v *ChangeView) bool {
-		c, flag := v.Change, r.GetFlag()
+	page, next = PageOfChanges(state, caller, r.GetPageToken(), size, func(env *fsm.Environment, c *fsm.Change) bool {
+		flag := r.GetFlag()
 		if c.Kind != fsm.ChangePromotion || !is(r.GetStatus(), string(c.Status)) || !is(r.GetSourceEnvironment(), c.Promotion.Source) ||
-			!is(r.GetTargetEnvironment(), v.Environment.Key()) || r.GetCreatedBy() != "" && r.GetCreatedBy() != c.Author.ID {
+			!is(r.GetTargetEnvironment(), env.Key()) || r.GetCreatedBy() != "" && r.GetCreatedBy() != c.Author.ID {
 			return false
 		}
 		return flag == "" || slices.Contains(c.Promotion.FlagIDs, flag) || slices.Contains(c.Promotion.ConfigIDs, flag) ||
-			slices.ContainsFunc(state.Items(v.Environment, c), func(i fsm.ChangeItem) bool {
+			slices.ContainsFunc(state.Items(env, c), func(i fsm.ChangeItem) bool {
 				return i.Key == flag && i.Kind != fsm.ItemSegment
 			})
 	})

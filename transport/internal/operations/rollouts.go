@@ -2,6 +2,7 @@ package operations
 
 import (
 	"context"
+	"slices"
 	"strconv"
 
 	"github.com/hoistflags/hoist/fsm"
@@ -70,18 +71,31 @@ func (rollouts Rollouts) List(caller auth.Caller, r *hoistv1.ListRolloutsRequest
 		return nil, err
 	}
 	out := &hoistv1.ListRolloutsResponse{Position: rollouts.Position(state)}
-	for _, one := range env.Rollouts() {
-		if r.GetFlag() != "" && one.Flag != r.GetFlag() || r.GetLive() && !one.Phase.Live() {
-			continue
-		}
-		m, err := encodeRollout(env, one, false)
+	found := slices.DeleteFunc(env.Rollouts(), func(one *model.Rollout) bool {
+		return r.GetFlag() != "" && one.Flag != r.GetFlag() || r.GetLive() && !one.Phase.Live()
+	})
+	found, out.NextCursor, err = PageOf(found, Page{r.GetLimit(), r.GetCursor()},
+		func(one *model.Rollout) ListKey { return ListKey{one.Created, one.ID} })
+	if err != nil {
+		return nil, err
+	}
+	for _, one := range found {
+		m, err := encodeListedRollout(env, one)
 		if err != nil {
 			return nil, err
 		}
-		m.RemainingWeight = sentence.PercentOfWeight(effect.RemainingWeight(env, one))
 		out.Rollouts = append(out.Rollouts, m)
 	}
 	return out, nil
+}
+
+func encodeListedRollout(env *fsm.Environment, r *model.Rollout) (*hoistv1.Rollout, error) {
+	m, err := encodeRollout(env, r, false)
+	if err != nil {
+		return nil, err
+	}
+	m.RemainingWeight = sentence.PercentOfWeight(effect.RemainingWeight(env, r))
+	return m, nil
 }
 
 // MovePartialAbort is an abort with a percentage.

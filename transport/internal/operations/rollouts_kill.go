@@ -47,7 +47,7 @@ func (rollouts Rollouts) KillAll(ctx context.Context, req Request, r *hoistv1.Ki
 
 // schedulesStoppedAt returns the sorted IDs of the schedules that the entry at revision put into a state.
 func schedulesStoppedAt(env *fsm.Environment, revision uint64, state model.ScheduleState) (ids []string) {
-	for _, x := range append(env.Scheduled(), fileSchedules(env)...) {
+	for _, x := range append(env.Scheduled(), env.DeclaredSchedulesOf("")...) {
 		if hold := fsm.ScheduleHold(x); hold != nil && hold.Stop == revision && x.Progress.State == state {
 			ids = append(ids, x.Schedule.PublicID())
 		}

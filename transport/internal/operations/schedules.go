@@ -175,24 +175,17 @@ func (s Schedules) scheduleAfter(scope model.Scope, id string, receipt *hoistv1.
 // currentSchedule returns the message of a schedule with what blocks it now.
 func currentSchedule(env *fsm.Environment, x model.Override) *hoistv1.Schedule {
 	m := wire.EncodeSchedule(env.Key(), x)
-	m.Blocker = env.ScheduleBlocker(x)
-	if m.GetBlocker() == "" {
-		m.Notice = env.ScheduleNotice(x)
-	}
+	m.Blocker, m.Notice = env.ScheduleOutlook(x)
 	return m
 }
 
-// fileSchedules returns the overrides of the file-defined schedules.
-func fileSchedules(env *fsm.Environment) (found []model.Override) {
-	for _, s := range env.Schedules() {
-		overrides := env.Overrides(s.Flag)
-		found = append(found, overrides[slices.IndexFunc(overrides, func(x model.Override) bool { return x.Schedule == s })])
-	}
-	return found
+// listedSchedules returns the schedules of a flag, or of all flags: those of the API, those of flag files, and the end dates.
+func listedSchedules(env *fsm.Environment, flag string) []model.Override {
+	return slices.Concat(env.ScheduledOf(flag), env.DeclaredSchedulesOf(flag), env.EndDateSchedules(flag))
 }
 
 func findSchedule(env *fsm.Environment, id string) (model.Override, error) {
-	for _, x := range slices.Concat(env.Scheduled(), fileSchedules(env), env.EndDateSchedules("")) {
+	for _, x := range listedSchedules(env, "") {
 		if x.Schedule.PublicID() == id {
 			return x, nil
 		}
@@ -207,16 +200,18 @@ func findSchedule(env *fsm.Environment, id string) (model.Override, error) {
 		Detail: env.Key() + " has no such schedule"}), advice)
 }
 
-// ListSchedules returns the schedules of an environment that have a flag and a status. An empty filter matches all.
-func ListSchedules(env *fsm.Environment, flag, status string) ([]*hoistv1.Schedule, error) {
-	var out []*hoistv1.Schedule
-	for _, x := range slices.Concat(env.Scheduled(), fileSchedules(env), env.EndDateSchedules(flag)) {
-		if flag != "" && x.Flag != flag {
-			continue
-		}
-		if m := currentSchedule(env, x); status == "" || strings.EqualFold(m.GetStatus(), status) {
-			out = append(out, m)
-		}
+// ListSchedules returns a page of the schedules of an environment that have a flag and a status, and the cursor of the next page. An empty
+// filter matches all. Pages are sorted by ID.
+func ListSchedules(env *fsm.Environment, flag, status string, page Page) (out []*hoistv1.Schedule, next string, err error) {
+	if err := CheckOneOf("status", status, model.ScheduleStatuses...); err != nil {
+		return nil, "", err
 	}
-	return out, CheckOneOf("status", status, model.ScheduleStatuses...)
+	found := slices.DeleteFunc(listedSchedules(env, flag), func(x model.Override) bool {
+		return status != "" && !strings.EqualFold(wire.EncodeSchedule(env.Key(), x).GetStatus(), status)
+	})
+	found, next, err = PageOf(found, page, func(x model.Override) ListKey { return ListKey{ID: x.Schedule.PublicID()} })
+	for _, x := range found {
+		out = append(out, currentSchedule(env, x))
+	}
+	return out, next, err
 }

@@ -109,7 +109,7 @@ func TestSchedules_PauseResumeAndDelete(t *testing.T) {
 	id := createCheckoutSchedule(f, operations.ScheduleRequest{Flag: "search", Action: "DISABLE", Start: timeFromNow(time.Hour)})
 	fileID := checkoutFileSchedule("staff").PublicID()
 	list := func(flag, status string) (ids []string) {
-		schedules, err := operations.ListSchedules(f.env(dev), flag, status)
+		schedules, _, err := operations.ListSchedules(f.env(dev), flag, status, operations.Page{})
 		require.NoError(t, err)
 		for _, s := range schedules {
 			ids = append(ids, s.GetId())

@@ -371,7 +371,7 @@ func TestGuards_CancelMeasureAndAccept(t *testing.T) {
 	require.NoError(t, err)
 	require.Equal(t, "CANCELLED", cancelled.GetGuard().GetStatus())
 	for status, count := range map[string]int{"": 2, "cancelled": 1, "RUNNING": 1, "PASSED": 0} {
-		list, err := f.Guards.List(f.state(), dev, status)
+		list, err := f.Guards.List(f.state(), dev, status, operations.Page{})
 		require.NoError(t, err)
 		require.Len(t, list.GetGuards(), count, status)
 	}
@@ -394,9 +394,9 @@ func TestGuards_CancelMeasureAndAccept(t *testing.T) {
 	requireRejected(t, err, model.KindDenied, "")
 	_, err = operations.FindGuard(f.state(), f.editorOf("staging"), id)
 	requireRejected(t, err, model.KindDenied, "")
-	_, err = f.Guards.List(f.state(), dev, "finished")
+	_, err = f.Guards.List(f.state(), dev, "finished", operations.Page{})
 	requireRejected(t, err, model.KindMalformed, "expected one of")
-	_, err = f.Guards.List(f.state(), missingScope, "")
+	_, err = f.Guards.List(f.state(), missingScope, "", operations.Page{})
 	requireRejected(t, err, model.KindNotFound, "missing")
 }
 

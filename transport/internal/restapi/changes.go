@@ -175,9 +175,8 @@ func (a changeAPI) list(_ context.Context, r *rest.Call) (*rest.Reply, error) {
 		return nil, err
 	}
 	status, environment := q.Get("status"), q.Get("environment")
-	page, next := operations.PageOfChanges(r.State, r.Caller, q.Get("cursor"), size, func(v *operations.ChangeView) bool {
-		return (status == "" || strings.EqualFold(status, string(v.Change.Status))) &&
-			(environment == "" || environment == v.Environment.Key())
+	page, next := operations.PageOfChanges(r.State, r.Caller, q.Get("cursor"), size, func(env *fsm.Environment, c *fsm.Change) bool {
+		return (status == "" || strings.EqualFold(status, string(c.Status))) && (environment == "" || environment == env.Key())
 	})
 	out := changeList{Items: []changeBody{}, NextCursor: next}
 	for _, v := range page {

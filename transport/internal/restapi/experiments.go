@@ -138,20 +138,14 @@ func (a experimentAPI) act(ctx context.Context, r *rest.Call) (*rest.Reply, erro
 	return a.replyExperiment(r.Scope, r.Key, receipt, err)
 }
 
-func (a experimentAPI) listBodies(r *rest.Call, env *fsm.Environment) (bodies []experimentBody, err error) {
+func (a experimentAPI) listBodies(r *rest.Call, env *fsm.Environment) (rest.List[experimentBody], error) {
 	q := r.HTTP.URL.Query()
 	found, err := operations.ListExperiments(env, q.Get("flag"), q.Get("state"))
 	if err != nil {
-		return nil, err
+		return rest.List[experimentBody]{}, err
 	}
-	for _, x := range found {
-		body, err := a.body(r.State, env, x, nil)
-		if err != nil {
-			return nil, err
-		}
-		bodies = append(bodies, body)
-	}
-	return bodies, nil
+	return listPage(r, found, func(x *model.Experiment) operations.ListKey { return operations.ListKey{Created: x.Created, ID: x.Key} },
+		func(x *model.Experiment) (experimentBody, error) { return a.body(r.State, env, x, nil) })
 }
 
 func (a experimentAPI) getBody(r *rest.Call, env *fsm.Environment, at *rest.Position) (*rest.Reply, error) {

@@ -31,7 +31,11 @@ func (a guardAPI) routes() []rest.Route {
 }
 
 func (a guardAPI) list(_ context.Context, r *rest.Call) (*rest.Reply, error) {
-	return replyMessage(a.ops.List(r.State, r.Scope, r.HTTP.URL.Query().Get("status")))
+	page, err := requestedPage(r)
+	if err != nil {
+		return nil, err
+	}
+	return replyMessage(a.ops.List(r.State, r.Scope, r.HTTP.URL.Query().Get("status"), page))
 }
 
 func (a guardAPI) get(_ context.Context, r *rest.Call) (*rest.Reply, error) {

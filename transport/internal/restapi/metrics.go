@@ -20,11 +20,9 @@ func metricRoutes(ops operations.Experiments) []rest.Route {
 	return resource[model.OutcomeMetric, metricBody]{
 		path: "/api/v1/metrics", putVerb: fsm.PutMetric{}.Verb(), deleteVerb: fsm.DeleteMetric{}.Verb(),
 		key: func(m *model.OutcomeMetric) *string { return &m.Key },
-		list: func(_ *rest.Call, env *fsm.Environment) (bodies []metricBody, _ error) {
-			for _, m := range env.Metrics() {
-				bodies = append(bodies, metricBody{OutcomeMetric: *m})
-			}
-			return bodies, nil
+		list: func(r *rest.Call, env *fsm.Environment) (rest.List[metricBody], error) {
+			return listPage(r, env.Metrics(), func(m *model.OutcomeMetric) operations.ListKey { return operations.ListKey{ID: m.Key} },
+				func(m *model.OutcomeMetric) (metricBody, error) { return metricBody{OutcomeMetric: *m}, nil })
 		},
 		get: func(r *rest.Call, env *fsm.Environment, at *rest.Position) (*rest.Reply, error) {
 			m, ok := env.Metric(r.Key)

@@ -19,7 +19,7 @@ type resource[D, B any] struct {
 	path                string
 	putVerb, deleteVerb string
 
-	list   func(r *rest.Call, env *fsm.Environment) ([]B, error)
+	list   func(r *rest.Call, env *fsm.Environment) (rest.List[B], error)
 	get    func(r *rest.Call, env *fsm.Environment, at *rest.Position) (*rest.Reply, error)
 	decode func(body []byte) (*D, error) // nil: the body is the JSON of D
 	key    func(*D) *string
@@ -48,8 +48,8 @@ func (res resource[D, B]) serveList(_ context.Context, r *rest.Call) (*rest.Repl
 	if err != nil {
 		return nil, err
 	}
-	bodies, err := res.list(r, env)
-	return &rest.Reply{Value: rest.List[B]{Items: bodies, Position: rest.At(r.State)}}, err
+	list, err := res.list(r, env)
+	return &rest.Reply{Value: list}, err
 }
 
 func (res resource[D, B]) serveGet(_ context.Context, r *rest.Call) (*rest.Reply, error) {

@@ -97,9 +97,14 @@ func (a rolloutAPI) list(_ context.Context, r *rest.Call) (*rest.Reply, error) {
 	if err != nil {
 		return nil, err
 	}
+	page, err := requestedPage(r)
+	if err != nil {
+		return nil, err
+	}
 	q := r.HTTP.URL.Query()
-	return replyMessage(
-		a.ops.List(r.Caller, &hoistv1.ListRolloutsRequest{Environment: q.Get("environment"), Flag: q.Get("flag"), Live: live}))
+	return replyMessage(a.ops.List(r.Caller, &hoistv1.ListRolloutsRequest{
+		Environment: q.Get("environment"), Flag: q.Get("flag"), Live: live, Limit: page.Limit, Cursor: page.Cursor,
+	}))
 }
 
 func (a rolloutAPI) get(_ context.Context, r *rest.Call) (*rest.Reply, error) {

@@ -24,11 +24,9 @@ func (a routeAPI) routes() []rest.Route {
 	routes := resource[model.RoutePlan, routeBody]{
 		path: routePath, putVerb: fsm.PutRoute{}.Verb(), deleteVerb: fsm.DeleteRoute{}.Verb(),
 		key: func(p *model.RoutePlan) *string { return &p.Key },
-		list: func(_ *rest.Call, env *fsm.Environment) (bodies []routeBody, _ error) {
-			for _, route := range env.Routes() {
-				bodies = append(bodies, routeStatusOf(env, route, nil))
-			}
-			return bodies, nil
+		list: func(r *rest.Call, env *fsm.Environment) (rest.List[routeBody], error) {
+			return listPage(r, env.Routes(), func(route *model.Route) operations.ListKey { return operations.ListKey{ID: route.Key} },
+				func(route *model.Route) (routeBody, error) { return routeStatusOf(env, route, nil), nil })
 		},
 		get: func(r *rest.Call, env *fsm.Environment, at *rest.Position) (*rest.Reply, error) {
 			route, err := operations.FindRoute(env, r.Key)

@@ -119,11 +119,15 @@ func (s scheduleAPI) list(_ context.Context, r *rest.Call) (*rest.Reply, error) 
 		return nil, err
 	}
 	q := r.HTTP.URL.Query()
-	found, err := operations.ListSchedules(env, q.Get("flag"), q.Get("status"))
+	page, err := requestedPage(r)
 	if err != nil {
 		return nil, err
 	}
-	out := rest.List[scheduleBody]{Position: rest.At(r.State)}
+	found, next, err := operations.ListSchedules(env, q.Get("flag"), q.Get("status"), page)
+	if err != nil {
+		return nil, err
+	}
+	out := rest.List[scheduleBody]{Position: rest.At(r.State), NextCursor: next}
 	for _, m := range found {
 		out.Items = append(out.Items, scheduleBodyOf(m, nil))
 	}

@@ -36,12 +36,12 @@ func templateRoutes(ops operations.Templates) []rest.Route {
 		path: "/api/v1/templates", putVerb: fsm.PutTemplate{}.Verb(), deleteVerb: fsm.DeleteTemplate{}.Verb(),
 		decode: planfile.DecodeTemplate,
 		key:    func(t *model.PlanTemplate) *string { return &t.Key },
-		list: func(_ *rest.Call, env *fsm.Environment) (bodies []templateBody, _ error) {
-			for _, t := range env.Templates() {
-				record, _ := env.TemplateRecord(t.Key)
-				bodies = append(bodies, templateBodyOf(record, nil))
-			}
-			return bodies, nil
+		list: func(r *rest.Call, env *fsm.Environment) (rest.List[templateBody], error) {
+			return listPage(r, env.Templates(), func(t *model.PlanTemplate) operations.ListKey { return operations.ListKey{ID: t.Key} },
+				func(t *model.PlanTemplate) (templateBody, error) {
+					record, _ := env.TemplateRecord(t.Key)
+					return templateBodyOf(record, nil), nil
+				})
 		},
 		get: func(r *rest.Call, env *fsm.Environment, at *rest.Position) (*rest.Reply, error) {
 			record, err := operations.FindTemplate(env, r.Key)

@@ -1,18 +1,16 @@
 // The requests, rollouts, schedules and guards that wait for the signed-in user, and the notification about new requests.
 import { computed, effect, signal } from "@preact/signals";
 import { query } from "./address";
-import { api } from "./api";
 import type { ChangeJson } from "./api/hoist/v1/change_pb";
-import type { GuardJson } from "./api/hoist/v1/guard_pb";
 import type { RolloutJson } from "./api/hoist/v1/rollout_pb";
 import { actorName } from "./parts/basics";
-import { errorText, toast } from "./parts/dialog";
+import { toast } from "./parts/dialog";
 import { missingRole, whyNotAllowed } from "./permissions";
 import { withStorage } from "./preferences";
 import { rejectedPromotions } from "./rejected-promotions";
 import { awaitsApprovalBy, awaitsAuthor, isRequestedReviewer, promotionAsChange, samePerson } from "./review-status";
-import { awaitsApproval, undecidedRollbacks } from "./rollout-steps";
-import { environments, flags, latestRevision, reviews, rollouts, schedules, self, state } from "./store";
+import { awaitsApproval } from "./rollout-steps";
+import { environments, flags, reviews, rollouts, schedules, self, state, undecided } from "./store";
 import { unresolvedGuards } from "./unresolved-guards";
 
 export const policyOf = (env: string | undefined) => environments.value.find((e) => e.key === env)?.policy;
@@ -33,7 +31,7 @@ export function dismissFromInbox(id: string): void {
   withStorage((s) => s.setItem(dismissedKey, dismissed.value.join(" ")));
 }
 
-const rejected = signal<ChangeJson[]>([]);
+const rejected = computed(() => rejectedPromotions(undecided.value.ownPromotions ?? [], Date.now()).map(promotionAsChange));
 
 /** A promotion cannot be returned to its author, so a rejected one takes that role. */
 const returnedPromotions = computed(() => rejected.value.filter((c) => isMine(c) && !dismissed.value.includes(c.id ?? "")));
@@ -56,7 +54,8 @@ function canContinue(r: RolloutJson): boolean {
     : Boolean(r.needsHuman) && !whyNotAllowed(r.reason === "hold" ? "rollout.promote" : "rollout.resume", env, flag);
 }
 
-const rollbacks = signal<RolloutJson[]>([]);
+/** The environments in which the caller can resolve guards and rollbacks. */
+const operatedEnvironments = computed(() => environments.value.map((e) => e.key).filter((env) => !missingRole("guard.measure", env)));
 
 /** rollbackId identifies one rollback of a rollout, which can be retried. */
 export const rollbackId = (r: RolloutJson): string => `${r.environment}/${r.id}/${r.attempt}`;
@@ -69,7 +68,9 @@ export function isOpenRollback(r: RolloutJson): boolean {
   return (!known || Boolean(flag && !flag.archived)) && !isRetried && !dismissed.value.includes(rollbackId(r));
 }
 
-export const openRollbacks = computed(() => rollbacks.value.filter(isOpenRollback));
+export const openRollbacks = computed(() =>
+  (undecided.value.rollbacks ?? []).filter((r) => operatedEnvironments.value.includes(r.environment) && isOpenRollback(r)),
+);
 
 const canRetry = ({ environment = "", flag = "" }: RolloutJson) =>
   !whyNotAllowed("rollout.retry", environment, flags.value.get(environment)?.get(flag)?.flag);
@@ -90,51 +91,13 @@ export const waitingSchedules = computed(() =>
 );
 
 /** The unresolved guards of the environments in which the caller can resolve them. */
-export const waitingGuards = signal<GuardJson[]>([]);
-
-/** Why the guards and the rejected promotions may be out of date, or "". */
-export const inboxError = signal("");
+export const waitingGuards = computed(() =>
+  operatedEnvironments.value.flatMap((env) => unresolvedGuards((undecided.value.guards ?? []).filter((g) => g.environment === env))),
+);
 
 export const inboxCount = computed(() =>
   [waitingRequests, waitingRollouts, waitingSchedules, waitingGuards].reduce((sum, list) => sum + list.value.length, 0),
 );
-
-/** The lists of guards and promotions can be long, so they are loaded at most once in this many milliseconds. */
-const loadIntervalMs = 5000;
-
-const loadIsDue = signal(true);
-
-/** The caller and the revision for which the lists were loaded. */
-let loadedVersion = "";
-
-/** loadInbox loads the entries that the store does not have: guards, rollbacks and rejected promotions. */
-export async function loadInbox(): Promise<void> {
-  const envs = environments.peek().filter((e) => !missingRole("guard.measure", e.key));
-  try {
-    const createdBy = self.peek()?.actor?.id;
-    const [own, rolloutLists, ...lists] = await Promise.all([
-      createdBy ? api.read("PromotionService/List", { createdBy, pageSize: 100 }) : undefined,
-      Promise.all(envs.map((e) => api.read("RolloutService/List", { environment: e.key }))),
-      ...envs.map((e) => api.read("GuardService/List", { environment: e.key })),
-    ]);
-    rejected.value = rejectedPromotions(own?.promotions ?? [], Date.now()).map(promotionAsChange);
-    waitingGuards.value = lists.flatMap(({ guards = [] }) => unresolvedGuards(guards));
-    rollbacks.value = rolloutLists.flatMap((list) => undecidedRollbacks(list.rollouts ?? [], Date.now()));
-    inboxError.value = "";
-  } catch (e) {
-    inboxError.value = errorText(e);
-    loadedVersion = "";
-  }
-}
-
-effect(() => {
-  const version = `${self.value?.actor?.tokenId} ${latestRevision.value}`;
-  if (state.value === "ready" && loadIsDue.value && version !== loadedVersion) {
-    loadedVersion = version;
-    loadIsDue.value = false;
-    void loadInbox().then(() => setTimeout(() => (loadIsDue.value = true), loadIntervalMs));
-  }
-});
 
 /** The notifications that were due at the last update. It is undefined before the first one, whose requests are not new. */
 let known: Set<string> | undefined;

@@ -14,6 +14,7 @@ type Generated = typeof import("./api/hoist/v1/audit_pb") &
   typeof import("./api/hoist/v1/flag_pb") &
   typeof import("./api/hoist/v1/guard_pb") &
   typeof import("./api/hoist/v1/history_pb") &
+  typeof import("./api/hoist/v1/inbox_pb") &
   typeof import("./api/hoist/v1/manifest_pb") &
   typeof import("./api/hoist/v1/member_pb") &
   typeof import("./api/hoist/v1/notification_pb") &

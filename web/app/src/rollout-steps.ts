@@ -158,7 +158,7 @@ export const isResumable = (r: RolloutJson) => Boolean(r.waits?.some((w) => !unr
 export const awaitsApproval = (r: RolloutJson) => Boolean(r.waits?.some((w) => w.reason === "approval"));
 
 /** A rollback stops waiting for a decision after a week, because a dismissal is stored in one browser only. */
-const maxRollbackAgeMs = 7 * 86_400_000;
+export const maxRollbackAgeMs = 7 * 86_400_000;
 
 /** undecidedRollbacks returns the recent rollbacks of flags without a later rollout. all is one environment's list, newest first. */
 export const undecidedRollbacks = (all: RolloutJson[], now: number): RolloutJson[] =>

@@ -6,12 +6,14 @@ import type { ChangeJson } from "./api/hoist/v1/change_pb";
 import type { ClusterStatusResponseJson } from "./api/hoist/v1/cluster_pb";
 import type { EnvironmentJson } from "./api/hoist/v1/environment_pb";
 import type { FlagStateJson } from "./api/hoist/v1/flag_pb";
+import type { GetInboxResponseJson } from "./api/hoist/v1/inbox_pb";
 import type { RolloutJson } from "./api/hoist/v1/rollout_pb";
 import type { ScheduleJson } from "./api/hoist/v1/schedule_pb";
 import type { SelfResponseJson } from "./api/hoist/v1/token_pb";
 import { query } from "./address";
 import { withDependents } from "./flag-rows";
 import { promotionAsChange, withTitle } from "./review-status";
+import { maxRollbackAgeMs } from "./rollout-steps";
 import { takeSignOnError, signInByLink, signOut } from "./session";
 
 type Load = "starting" | "sign-in" | "ready";
@@ -29,6 +31,8 @@ export const cluster = signal<ClusterStatusResponseJson | undefined>(undefined);
 export const unreachableServers = signal(0);
 /** The open change requests and promotions of all environments. */
 export const reviews = signal<ChangeJson[]>([]);
+/** The promotions, rollouts and guards that have ended, and may need a decision. */
+export const undecided = signal<Pick<GetInboxResponseJson, "ownPromotions" | "rollbacks" | "guards">>({});
 /** The revision of the latest write. Unlike the revision of an environment, it also advances with change requests, tokens and freezes. */
 export const latestRevision = signal("");
 /** The signed-in actor and its permissions. */
@@ -89,13 +93,14 @@ async function loadFlags(env: string): Promise<void> {
   flags.value = new Map(flags.value).set(env, all);
 }
 
-/** loadOverrides fetches the running rollouts and the schedules of an environment. */
-export async function loadOverrides(env: string): Promise<void> {
-  const [{ rollouts: running }, { schedules: planned }] = await Promise.all([
+/** loadOverrides fetches the running rollouts and the schedules of an environment. With flag, it fetches only that flag's schedules. */
+export async function loadOverrides(env: string, flag?: string): Promise<void> {
+  const [{ rollouts: running }, { schedules: planned = [] }] = await Promise.all([
     api.read("RolloutService/List", { environment: env, live: true }),
-    api.read("ScheduleService/List", { environment: env }),
+    api.read("ScheduleService/List", { environment: env, flag }),
   ]);
-  schedules.value = new Map(schedules.value).set(env, planned?.filter((s) => s.status !== "ended") ?? []);
+  const others = flag ? (schedules.value.get(env) ?? []).filter((s) => s.flag !== flag) : [];
+  schedules.value = new Map(schedules.value).set(env, [...planned.filter((s) => s.status !== "ended"), ...others]);
   rollouts.value = new Map(rollouts.value).set(env, running ?? []);
 }
 
@@ -120,18 +125,13 @@ export function cacheFlag(env: string, now: FlagStateJson | undefined): void {
   }
 }
 
+/** loadReviews loads the inbox, which has the open requests. */
 export async function loadReviews(): Promise<void> {
-  const [{ changes }, ...waiting] = await Promise.all([
-    api.read("ChangeService/List", { open: true }),
-    ...["INVALID", "VALIDATED", "APPROVED", "SCHEDULED"].map((status) => api.read("PromotionService/List", { status })),
-  ] as const);
-  const promotions = waiting
-    .flatMap((answer) => answer.promotions ?? [])
-    .filter((p) => p.requiredApprovals || p.scheduledAt)
-    .map(promotionAsChange);
-  reviews.value = [...(changes ?? []).map(withTitle), ...promotions].sort(
-    (a, b) => Date.parse(b.createdAt ?? "") - Date.parse(a.createdAt ?? ""),
-  );
+  const rollbacksSince = new Date(Date.now() - maxRollbackAgeMs).toISOString();
+  const { changes = [], promotions: open = [], ...ended } = await api.read("InboxService/Get", { rollbacksSince });
+  const promotions = open.filter((p) => p.requiredApprovals || p.scheduledAt).map(promotionAsChange);
+  undecided.value = ended;
+  reviews.value = [...changes.map(withTitle), ...promotions].sort((a, b) => Date.parse(b.createdAt ?? "") - Date.parse(a.createdAt ?? ""));
   await loadLaunches();
 }
 
@@ -197,7 +197,8 @@ async function loadChanges(before: EnvironmentJson[], now: EnvironmentJson[]): P
       const written = about.map((r) => /^flag\/(.*)$/.exec(r.target ?? "")?.[1] ?? "");
       const keys = withDependents(written, flags.value.get(env));
       const named = followsAudit && about.length > 0 && !keys.has("");
-      await Promise.all([loadOverrides(env), named ? refreshFlags(env, [...keys]) : loadFlags(env)]);
+      const onlyFlag = named && keys.size === 1 ? written[0] : undefined;
+      await Promise.all([loadOverrides(env, onlyFlag), named ? refreshFlags(env, [...keys]) : loadFlags(env)]);
     }),
   );
 }

@@ -395,7 +395,11 @@ type ListGuardsRequest struct {
 	state       protoimpl.MessageState `protogen:"open.v1"`
 	Environment string                 `protobuf:"bytes,1,opt,name=environment,proto3" json:"environment,omitempty"`
 	// Returns only guards with this status.
-	Status        string       `protobuf:"bytes,2,opt,name=status,proto3" json:"status,omitempty"`
+	Status string `protobuf:"bytes,2,opt,name=status,proto3" json:"status,omitempty"`
+	// Maximum number of guards, up to 1000. Without it and without a cursor, the list is complete.
+	Limit int32 `protobuf:"varint,3,opt,name=limit,proto3" json:"limit,omitempty"`
+	// The next_cursor of the previous page.
+	Cursor        string       `protobuf:"bytes,4,opt,name=cursor,proto3" json:"cursor,omitempty"`
 	Read          *ReadOptions `protobuf:"bytes,15,opt,name=read,proto3" json:"read,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -445,6 +449,20 @@ func (x *ListGuardsRequest) GetStatus() string {
 	return ""
 }
 
+func (x *ListGuardsRequest) GetLimit() int32 {
+	if x != nil {
+		return x.Limit
+	}
+	return 0
+}
+
+func (x *ListGuardsRequest) GetCursor() string {
+	if x != nil {
+		return x.Cursor
+	}
+	return ""
+}
+
 func (x *ListGuardsRequest) GetRead() *ReadOptions {
 	if x != nil {
 		return x.Read
@@ -455,7 +473,9 @@ func (x *ListGuardsRequest) GetRead() *ReadOptions {
 type ListGuardsResponse struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// Without metrics.
-	Guards        []*Guard  `protobuf:"bytes,1,rep,name=guards,proto3" json:"guards,omitempty"`
+	Guards []*Guard `protobuf:"bytes,1,rep,name=guards,proto3" json:"guards,omitempty"`
+	// Empty on the last page.
+	NextCursor    string    `protobuf:"bytes,2,opt,name=next_cursor,json=nextCursor,proto3" json:"next_cursor,omitempty"`
 	Position      *Position `protobuf:"bytes,15,opt,name=position,proto3" json:"position,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -496,6 +516,13 @@ func (x *ListGuardsResponse) GetGuards() []*Guard {
 		return x.Guards
 	}
 	return nil
+}
+
+func (x *ListGuardsResponse) GetNextCursor() string {
+	if x != nil {
+		return x.NextCursor
+	}
+	return ""
 }
 
 func (x *ListGuardsResponse) GetPosition() *Position {
@@ -858,13 +885,17 @@ const file_hoist_v1_guard_proto_rawDesc = "" +
 	"\x10GetGuardResponse\x12%\n" +
 	"\x05guard\x18\x01 \x01(\v2\x0f.hoist.v1.GuardR\x05guard\x12.\n" +
 	"\x06series\x18\x02 \x03(\v2\x16.hoist.v1.MetricSeriesR\x06series\x12.\n" +
-	"\bposition\x18\x0f \x01(\v2\x12.hoist.v1.PositionR\bposition\"x\n" +
+	"\bposition\x18\x0f \x01(\v2\x12.hoist.v1.PositionR\bposition\"\xa6\x01\n" +
 	"\x11ListGuardsRequest\x12 \n" +
 	"\venvironment\x18\x01 \x01(\tR\venvironment\x12\x16\n" +
-	"\x06status\x18\x02 \x01(\tR\x06status\x12)\n" +
-	"\x04read\x18\x0f \x01(\v2\x15.hoist.v1.ReadOptionsR\x04read\"m\n" +
+	"\x06status\x18\x02 \x01(\tR\x06status\x12\x14\n" +
+	"\x05limit\x18\x03 \x01(\x05R\x05limit\x12\x16\n" +
+	"\x06cursor\x18\x04 \x01(\tR\x06cursor\x12)\n" +
+	"\x04read\x18\x0f \x01(\v2\x15.hoist.v1.ReadOptionsR\x04read\"\x8e\x01\n" +
 	"\x12ListGuardsResponse\x12'\n" +
-	"\x06guards\x18\x01 \x03(\v2\x0f.hoist.v1.GuardR\x06guards\x12.\n" +
+	"\x06guards\x18\x01 \x03(\v2\x0f.hoist.v1.GuardR\x06guards\x12\x1f\n" +
+	"\vnext_cursor\x18\x02 \x01(\tR\n" +
+	"nextCursor\x12.\n" +
 	"\bposition\x18\x0f \x01(\v2\x12.hoist.v1.PositionR\bposition\"R\n" +
 	"\x12CancelGuardRequest\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12,\n" +

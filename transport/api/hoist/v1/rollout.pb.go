@@ -3320,7 +3320,11 @@ type ListRolloutsRequest struct {
 	// Returns only rollouts of this flag.
 	Flag string `protobuf:"bytes,2,opt,name=flag,proto3" json:"flag,omitempty"`
 	// Returns only rollouts that have not ended.
-	Live          bool         `protobuf:"varint,3,opt,name=live,proto3" json:"live,omitempty"`
+	Live bool `protobuf:"varint,3,opt,name=live,proto3" json:"live,omitempty"`
+	// Maximum number of rollouts, up to 1000. Without it and without a cursor, the list is complete.
+	Limit int32 `protobuf:"varint,4,opt,name=limit,proto3" json:"limit,omitempty"`
+	// The next_cursor of the previous page.
+	Cursor        string       `protobuf:"bytes,5,opt,name=cursor,proto3" json:"cursor,omitempty"`
 	Read          *ReadOptions `protobuf:"bytes,15,opt,name=read,proto3" json:"read,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -3377,6 +3381,20 @@ func (x *ListRolloutsRequest) GetLive() bool {
 	return false
 }
 
+func (x *ListRolloutsRequest) GetLimit() int32 {
+	if x != nil {
+		return x.Limit
+	}
+	return 0
+}
+
+func (x *ListRolloutsRequest) GetCursor() string {
+	if x != nil {
+		return x.Cursor
+	}
+	return ""
+}
+
 func (x *ListRolloutsRequest) GetRead() *ReadOptions {
 	if x != nil {
 		return x.Read
@@ -3387,8 +3405,10 @@ func (x *ListRolloutsRequest) GetRead() *ReadOptions {
 type ListRolloutsResponse struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// Without plans, runs and events.
-	Rollouts      []*Rollout `protobuf:"bytes,1,rep,name=rollouts,proto3" json:"rollouts,omitempty"`
-	Position      *Position  `protobuf:"bytes,15,opt,name=position,proto3" json:"position,omitempty"`
+	Rollouts []*Rollout `protobuf:"bytes,1,rep,name=rollouts,proto3" json:"rollouts,omitempty"`
+	// Empty on the last page.
+	NextCursor    string    `protobuf:"bytes,2,opt,name=next_cursor,json=nextCursor,proto3" json:"next_cursor,omitempty"`
+	Position      *Position `protobuf:"bytes,15,opt,name=position,proto3" json:"position,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -3428,6 +3448,13 @@ func (x *ListRolloutsResponse) GetRollouts() []*Rollout {
 		return x.Rollouts
 	}
 	return nil
+}
+
+func (x *ListRolloutsResponse) GetNextCursor() string {
+	if x != nil {
+		return x.NextCursor
+	}
+	return ""
 }
 
 func (x *ListRolloutsResponse) GetPosition() *Position {
@@ -4321,14 +4348,18 @@ const file_hoist_v1_rollout_proto_rawDesc = "" +
 	"\fmeasurements\x18\x03 \x03(\v2\x1a.hoist.v1.NamedMeasurementR\fmeasurements\"j\n" +
 	"\x10NamedMeasurement\x12\x16\n" +
 	"\x06metric\x18\x01 \x01(\tR\x06metric\x12>\n" +
-	"\vmeasurement\x18\x02 \x01(\v2\x1c.hoist.v1.RolloutMeasurementR\vmeasurement\"\x8a\x01\n" +
+	"\vmeasurement\x18\x02 \x01(\v2\x1c.hoist.v1.RolloutMeasurementR\vmeasurement\"\xb8\x01\n" +
 	"\x13ListRolloutsRequest\x12 \n" +
 	"\venvironment\x18\x01 \x01(\tR\venvironment\x12\x12\n" +
 	"\x04flag\x18\x02 \x01(\tR\x04flag\x12\x12\n" +
-	"\x04live\x18\x03 \x01(\bR\x04live\x12)\n" +
-	"\x04read\x18\x0f \x01(\v2\x15.hoist.v1.ReadOptionsR\x04read\"u\n" +
+	"\x04live\x18\x03 \x01(\bR\x04live\x12\x14\n" +
+	"\x05limit\x18\x04 \x01(\x05R\x05limit\x12\x16\n" +
+	"\x06cursor\x18\x05 \x01(\tR\x06cursor\x12)\n" +
+	"\x04read\x18\x0f \x01(\v2\x15.hoist.v1.ReadOptionsR\x04read\"\x96\x01\n" +
 	"\x14ListRolloutsResponse\x12-\n" +
-	"\brollouts\x18\x01 \x03(\v2\x11.hoist.v1.RolloutR\brollouts\x12.\n" +
+	"\brollouts\x18\x01 \x03(\v2\x11.hoist.v1.RolloutR\brollouts\x12\x1f\n" +
+	"\vnext_cursor\x18\x02 \x01(\tR\n" +
+	"nextCursor\x12.\n" +
 	"\bposition\x18\x0f \x01(\v2\x12.hoist.v1.PositionR\bposition\"\xb0\x01\n" +
 	"\x12MoveRolloutRequest\x12 \n" +
 	"\venvironment\x18\x01 \x01(\tR\venvironment\x12\x0e\n" +

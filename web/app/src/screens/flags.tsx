@@ -247,7 +247,10 @@ export function Flags() {
   const columns = columnsOf(names, env, chosenColumns.value);
   const compared = columns.length > 1 ? columns : names;
   const neighbor = compared[compared.indexOf(env) - 1] ?? compared[1];
-  const stale = useLoaded(() => loadStale(env), env, environment.value?.revision);
+  const revision = environment.value?.revision;
+  // The verdicts cost the server a pass over all flags. Other views show only their count, which follows the writes once a minute.
+  const countedRevision = useMemo(() => revision, [env, Math.floor(Date.now() / 60_000)]);
+  const stale = useLoaded(() => loadStale(env), env, query.value.get("only") === "stale" ? revision : countedRevision);
   const all = useMemo(() => rowsOf(flags.value, [env, ...names]), [flags.value, env, names.join()]);
   const views = useMemo(() => viewsOf(all, env, neighbor, stale.data?.notes), [all, neighbor, rollouts.value, reviews.value, stale.data]);
 

@@ -3,7 +3,7 @@ import { api } from "../api";
 import type { FlagStateJson } from "../api/hoist/v1/flag_pb";
 import type { GuardJson } from "../api/hoist/v1/guard_pb";
 import { screen } from "../address";
-import { loadInbox, policyOf } from "../inbox";
+import { policyOf } from "../inbox";
 import { ActionButton } from "../parts/act";
 import { actorName, Fact, Icon, When } from "../parts/basics";
 import { CodeBlock } from "../parts/copy";
@@ -87,7 +87,6 @@ export function ResolveGuard({ guard: g, onOwnScreen }: { guard: GuardJson; onOw
       act: async (comment) => {
         await write("GuardService/Measure", { id: g.id, write: { comment } });
         toast.value = { text: "The guard is running again." };
-        void loadInbox();
       },
     });
   const accept = () =>
@@ -100,7 +99,6 @@ export function ResolveGuard({ guard: g, onOwnScreen }: { guard: GuardJson; onOw
       act: async (comment) => {
         await write("GuardService/Accept", { id: g.id, write: { comment } });
         toast.value = { text: "The change is accepted." };
-        void loadInbox();
       },
     });
   const action = nextAction(g);

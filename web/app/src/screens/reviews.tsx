@@ -9,11 +9,10 @@ import type { RolloutJson } from "../api/hoist/v1/rollout_pb";
 import type { ScheduleJson } from "../api/hoist/v1/schedule_pb";
 import { href, query, screen, setParameter } from "../address";
 import { countValues, rowsOf } from "../flag-rows";
-import { inboxError, isMine, waitingGuards, waitingRequests, waitingRollouts, waitingSchedules } from "../inbox";
+import { isMine, waitingGuards, waitingRequests, waitingRollouts, waitingSchedules } from "../inbox";
 import { useLoaded } from "../loaded";
 import { readAllPages } from "../pages";
 import { actorName, When } from "../parts/basics";
-import { ErrorMessage } from "../parts/fields";
 import { LoadState } from "../parts/load-state";
 import { usePaged } from "../parts/paged";
 import { ScreenTabs } from "../parts/screen-tabs";
@@ -267,7 +266,6 @@ function Open() {
   ].filter(({ rows }) => rows.length > 0);
   return (
     <div class="stack wide">
-      <ErrorMessage text={inboxError.value && `This list may be incomplete: ${inboxError.value}`} />
       {loadState}
       {isReady && sections.length === 0 && <Empty title="No open reviews" />}
       {sections.map(({ label, rows }) => (

@@ -1,1 +1,0 @@
-import{b as o,c as r}from"./chunk-SJBJPJXN.js";import"./chunk-ZRTH3DJB.js";import"./chunk-AGHCFO2T.js";import"./chunk-YAVTDVMY.js";import"./chunk-ZCNJ37WG.js";import"./chunk-JRTZUZFG.js";import"./chunk-XFQCA6JZ.js";import"./chunk-FS7ARLN2.js";import"./chunk-UQVJ3SMB.js";import"./chunk-6H3UPQAT.js";import"./chunk-5G5HPH4Y.js";export{r as Experiments,o as useExperiments};

@@ -1,1 +1,0 @@
-import{a as o,b as r}from"./chunk-BEZLF7YH.js";import"./chunk-YWOZW5K5.js";import"./chunk-XFQCA6JZ.js";import"./chunk-PT7CZB3T.js";import"./chunk-VWXEUGLD.js";import"./chunk-FS7ARLN2.js";import"./chunk-UQVJ3SMB.js";import"./chunk-6H3UPQAT.js";import"./chunk-5G5HPH4Y.js";export{r as ReviewActions,o as confirmCancel};

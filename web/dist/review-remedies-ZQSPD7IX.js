@@ -1,1 +1,0 @@
-import{a as o,b as r,c as m}from"./chunk-PT7CZB3T.js";import"./chunk-VWXEUGLD.js";import"./chunk-FS7ARLN2.js";import"./chunk-UQVJ3SMB.js";import"./chunk-6H3UPQAT.js";import"./chunk-5G5HPH4Y.js";export{o as editActions,r as editAlternative,m as unblockActions};

@@ -29,17 +29,25 @@ func (ph promotionHistory) inferBase(h itemHistory, promoted, revision uint64) (
 		return fileDefinition{}, baseUnknown
 	}
 	// The target's direct edits are never common: a tester may have made and undone the same edit in the source.
-	var applied [][]byte
-	for _, f := range slices.Concat(source.appliedDefinitions(), source.creation()) {
-		applied = append(applied, ph.inTarget(h, f.canonical))
+	applied := slices.Concat(source.appliedDefinitions(), source.creation())
+	converted := make([][]byte, len(applied)) // on demand, because one of the newest usually matches
+	findApplied := func(definition []byte) (match []byte, found bool) {
+		for i, f := range applied {
+			if converted[i] == nil {
+				converted[i] = ph.inTarget(h, f.canonical)
+			}
+			if h.matches(converted[i], definition) {
+				return converted[i], true
+			}
+		}
+		return nil, false
 	}
 	for _, f := range h.appliedDefinitions() {
 		if f.revision <= promoted || f.revision < h.created || f.revision >= revision {
 			continue
 		}
-		definition := ph.inTarget(h, f.canonical)
-		if at := slices.IndexFunc(applied, func(a []byte) bool { return h.matches(a, definition) }); at >= 0 {
-			return fileDefinition{revision: f.revision, canonical: applied[at]}, baseCommon
+		if match, found := findApplied(ph.inTarget(h, f.canonical)); found {
+			return fileDefinition{revision: f.revision, canonical: match}, baseCommon
 		}
 	}
 	creation := h.creation()
@@ -47,10 +55,13 @@ func (ph promotionHistory) inferBase(h itemHistory, promoted, revision uint64) (
 		return fileDefinition{}, baseUnknown
 	}
 	first := fileDefinition{revision: h.created, canonical: ph.inTarget(h, creation[0].canonical)}
-	isFirst := func(a []byte) bool { return h.matches(a, first.canonical) }
-	isFirstVersion := func(v *itemVersion) bool { return isFirst(ph.inTarget(h, v.fullVersion().Record)) }
+	isFirstVersion := func(v *itemVersion) bool { return h.matches(ph.inTarget(h, v.fullVersion().Record), first.canonical) }
+	isCommon := func() bool {
+		_, wasApplied := findApplied(first.canonical)
+		return wasApplied || slices.ContainsFunc(source.versions, isFirstVersion)
+	}
 	switch {
-	case promoted < h.created && (slices.ContainsFunc(applied, isFirst) || slices.ContainsFunc(source.versions, isFirstVersion)):
+	case promoted < h.created && isCommon():
 		return first, baseCommon
 	case h.kind == model.ObjectFlag:
 		return first, baseUnknown

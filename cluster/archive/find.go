@@ -188,7 +188,9 @@ func findCandidates(terms segmentIndex, events int, want model.AuditFilter) (set
 	narrowToTerm(termVerb, want.Verb)
 	narrowToTerm(termUser, want.User)
 	narrowToTerm(termEnvironment, want.Environment)
-	narrow(func(one eventSet) error { return terms.markMatches(one, string(termTenant), false, want.IncludesTenant) })
+	narrow(func(one eventSet) error {
+		return terms.markMatches(one, string(termTenant), false, want.IncludesTenant)
+	})
 	if want.KeyPattern != "" {
 		keys := func(target string) bool { // a target is a kind and a key, such as flag/checkout
 			_, key, _ := strings.Cut(target, "/")

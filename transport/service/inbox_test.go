@@ -28,7 +28,9 @@ func TestInbox_HasOpenRequestsOfCoveredEnvironments(t *testing.T) {
 	require.Equal(t, http.StatusOK, apitest.Post(t, web.URL+"/api/v1/config/promotions/"+id+"/validate", "{}", admin...).Status)
 
 	inbox := call("InboxService/Get", "{}", admin)
-	require.Equal(t, apitest.JSONField(t, call("ChangeService/List", `{"open":true}`, admin), "changes"), apitest.JSONField(t, inbox, "changes"))
-	require.Equal(t, apitest.JSONField(t, call("PromotionService/List", "{}", admin), "promotions"), apitest.JSONField(t, inbox, "promotions"))
+	require.Equal(t, apitest.JSONField(t, call("ChangeService/List", `{"open":true}`, admin), "changes"),
+		apitest.JSONField(t, inbox, "changes"))
+	require.Equal(t, apitest.JSONField(t, call("PromotionService/List", "{}", admin), "promotions"),
+		apitest.JSONField(t, inbox, "promotions"))
 	require.NotRegexp(t, `"changes"|"promotions"`, call("InboxService/Get", "{}", outsider))
 }

@@ -71,8 +71,8 @@ type laterEvents struct {
 	unknownAtEnd bool             // its last deletion has no recorded overrides
 }
 
-// Load reconstructs an environment of the state at a point. archive may be nil. Unless flag is empty, the result has only that flag and what
-// it has depended on since the point.
+// Load reconstructs an environment of the state at a point. archive may be nil. Unless flag is empty, the result has only that flag and
+// what it has depended on since the point.
 func Load(ctx context.Context, state *fsm.State, env *fsm.Environment, archive Archive, at Point, flag string) (*Past, error) {
 	return load(ctx, state, env, archive, at, flag, false)
 }

@@ -186,7 +186,8 @@ func PageOfChanges(state *fsm.State, caller auth.Caller, cursor string, size int
 	}
 	found, next = cutPage(found, cursor, size, func(s stored) ListKey { return ListKey{s.change.Created, s.change.ID} })
 	for _, s := range found {
-		page = append(page, &ChangeView{State: state, Environment: s.env, Change: state.WithRequiredApprovals(s.env, s.change), caller: caller})
+		current := state.WithRequiredApprovals(s.env, s.change)
+		page = append(page, &ChangeView{State: state, Environment: s.env, Change: current, caller: caller})
 	}
 	return page, next
 }

@@ -64,7 +64,8 @@ func (f *fixture) editFlags(count int, tag string) {
 
 func (f *fixture) auditQuery(filter model.AuditFilter) *operations.AuditQuery {
 	filter.Tenant = dev.Tenant
-	query, err := f.Audit.Query(f.t.Context(), f.state(), f.admin, filter, operations.AuditOptions{IncludeReleases: true, WithEvidence: true})
+	query, err := f.Audit.Query(f.t.Context(), f.state(), f.admin, filter,
+		operations.AuditOptions{IncludeReleases: true, WithEvidence: true})
 	require.NoError(f.t, err)
 	return query
 }
@@ -165,4 +166,29 @@ func TestChanges_ReviewAndApplyDoNotPayForPlansOfOtherFlags(t *testing.T) { // n
 	}
 	const few, many, perPlan = 2, 42, 100 // a forecast or a dry run makes several hundred
 	require.Less(t, allocations(many), allocations(few)+(many-few)*perPlan)
+}
+
+func TestPromotion_ValidationDoesNotPayForOldVersionsOfSource(t *testing.T) { // not parallel: it counts the allocations of the process
+	allocations := func(versions int) uint64 {
+		f := newFixture(t)
+		apply := func(scope model.Scope, tag string) {
+			batch := fsm.Batch{Scope: scope, Files: true}
+			for i := range 20 {
+				batch.Commands = append(batch.Commands, fsm.PutFlag{Scope: scope, Flag: booleanFlag(t, fmt.Sprint("flag-", i), tag)})
+			}
+			f.apply(batch)
+		}
+		for i := range versions {
+			apply(dev, fmt.Sprint("old-", i))
+		}
+		apply(dev, "common")
+		apply(staging, "common")
+		apply(dev, "new")
+		return countAllocations(func() {
+			_, _, err := f.Changes.OpenPromotion(t.Context(), f.request(f.admin), &hoistv1.CreatePromotionRequest{
+				SourceEnvironment: "dev", TargetEnvironment: "staging", PromotionType: "full", Validate: true})
+			require.NoError(t, err)
+		})
+	}
+	require.Less(t, allocations(17), allocations(1)*5/4)
 }

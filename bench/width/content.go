@@ -51,18 +51,19 @@ func newFlag(key string, i int, segment string, e edit) object {
 	clause := func(attribute, operator string, values ...string) object {
 		return object{"attribute": attribute, "operator": operator, "values": values}
 	}
-	on := object{"variant": "on"}
+	on, weights := object{"variant": "on"}, []object{{"variant": "on", "weight": 20_000}, {"variant": "off", "weight": 80_000}}
 	return object{
 		"key": key, "type": "boolean", "enabled": true, "description": fmt.Sprint("Feature number ", i, " of the shop", e.note),
 		"owner": fmt.Sprint("team-", i%12), "tags": []string{fmt.Sprint("area-", i%20)},
-		"variants": []object{{"key": "on", "value": true}, {"key": "off", "value": false}}, "off": "off", "default": object{"variant": "off"},
+		"variants": []object{{"key": "on", "value": true}, {"key": "off", "value": false}},
+		"off":      "off", "default": object{"variant": "off"},
 		"rules": []object{
 			{"id": "targets-on", "if": []object{clause("targetingKey", "in", userKeys(7*i, 5)...)}, "then": on},
 			{"id": "members", "if": []object{{"operator": "segment", "values": []string{segment}}}, "then": on},
 			{"id": "markets", "if": []object{
 				clause("country", "in", cmp.Or(e.country, countries[i%10]), countries[(i+3)%10]),
 				clause("version", "semver-gte", fmt.Sprintf("2.%d.0", i%9)),
-			}, "then": object{"split": object{"weights": []object{{"variant": "on", "weight": 20_000}, {"variant": "off", "weight": 80_000}}}}},
+			}, "then": object{"split": object{"weights": weights}}},
 		},
 	}
 }
@@ -198,7 +199,8 @@ func (s *site) sendTraffic() error {
 			if application < 3 {
 				key = fmt.Sprint("probe-", i%probeFlags)
 			}
-			counts = append(counts, object{"flag": key, "variant": "on", "count": 1000}, object{"flag": key, "variant": "off", "count": 1000})
+			counts = append(counts, object{"flag": key, "variant": "on", "count": 1000},
+				object{"flag": key, "variant": "off", "count": 1000})
 			user := 60*application + i
 			steps = append(steps, "sdk POST /ofrep/v1/evaluate/flags/"+key+" "+encode(object{"context": object{
 				"targetingKey": fmt.Sprint("user-", user), "country": countries[user%10], "version": fmt.Sprintf("2.%d.0", user%11)}}))
@@ -206,7 +208,8 @@ func (s *site) sendTraffic() error {
 		return append(steps, "sdk SyncService/ReportUse "+encode(object{
 			"environment": "production",
 			"status":      object{"client": object{"session": name, "application": name, "instance": name, "sdk": "go"}, "sequence": 1},
-			"usage":       object{"id": object{"session": name, "sequence": 1}, "applications": []object{{"application": name, "counts": counts}}},
+			"usage": object{"id": object{"session": name, "sequence": 1},
+				"applications": []object{{"application": name, "counts": counts}}},
 		}))
 	})
 }

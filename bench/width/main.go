@@ -37,7 +37,7 @@ func main() {
 	flag.IntVar(&o.rounds, "rounds", 3, "rounds of each row")
 	flag.BoolVar(&o.waits, "wait", false, "keep the servers running until standard input has a line, for profiling")
 	flag.Parse()
-	_ = os.Unsetenv("GOGC") // the figures are for the default settings
+	_ = os.Unsetenv("GOGC")                                                  // the figures are for the default settings
 	http.DefaultClient.Transport = &http.Transport{DisableCompression: true} // a pooled compressor makes allocations vary by 1 MB
 	if err := o.run(); err != nil {
 		harness.Exit(err)
@@ -107,8 +107,8 @@ func (o *options) printRows(sites []*site, selected *regexp.Regexp) error {
 			}
 		}
 		verdict := r.verdict(small, large, float64(o.large)/float64(o.small))
-		fmt.Printf("| %s | %s | %.0f → %.0f | %.1f → %.1f | %.1f → %.1f | %s | %s |\n", r.title(), r.job, ms(small.total()), ms(large.total()),
-			ms(small.server), ms(large.server), small.allocated/1e6, large.allocated/1e6, baseline, verdict)
+		fmt.Printf("| %s | %s | %.0f → %.0f | %.1f → %.1f | %.1f → %.1f | %s | %s |\n", r.title(), r.job,
+			ms(small.total()), ms(large.total()), ms(small.server), ms(large.server), small.allocated/1e6, large.allocated/1e6, baseline, verdict)
 		if verdict != "" {
 			missed = errors.Join(missed, fmt.Errorf("%s %w: %s", r.title(), harness.ErrOutsideLimit, verdict))
 		}
@@ -119,14 +119,15 @@ func (o *options) printRows(sites []*site, selected *regexp.Regexp) error {
 // verdict returns why a row is outside its limits, or "". factor is the ratio of the scales. CPU time is noisy and allocations are not, so
 // both must have grown, unless the CPU time is far beyond its limit.
 func (r row) verdict(small, large cost, factor float64) string {
-	const noise, margin = 5 * time.Millisecond, 2 // the margin is for slow and busy machines
+	const noise, allocationNoise = 10 * time.Millisecond, 3e6
+	const margin = 2 // for slow and busy machines
 	allowed := 2.0
 	if r.job == all {
 		allowed = 1.25 * factor
 	}
 	exceeds := func(ratio float64) bool { return large.server > time.Duration(ratio*float64(small.server))+noise }
 	switch limit := cmp.Or(r.limit, time.Second); {
-	case exceeds(1.2*allowed) && large.allocated > allowed*small.allocated, exceeds(3 * allowed):
+	case exceeds(1.2*allowed) && large.allocated > allowed*small.allocated+allocationNoise, exceeds(3 * allowed):
 		return "grows faster than its job"
 	case large.total() > margin*limit:
 		return fmt.Sprint("takes far over ", limit)

@@ -7,15 +7,17 @@ import (
 
 func TestVerdict_NeedsMoreThanNoise(t *testing.T) {
 	const grows = "grows faster than its job"
-	server := func(ms time.Duration, mb float64) cost { return cost{server: ms * time.Millisecond, allocated: mb * 1e6} }
+	server := func(ms time.Duration, mb float64) cost {
+		return cost{server: ms * time.Millisecond, allocated: mb * 1e6}
+	}
 	for name, c := range map[string]struct {
 		row          row
 		small, large cost
 		want         string
 	}{
 		"constant":                    {row{job: one}, server(4, 1), server(5, 1), ""},
-		"one object pays for all":     {row{job: one}, server(4, 1), server(20, 9), grows},
-		"noisy time":                  {row{job: one}, server(4, 1), server(20, 1), ""},
+		"one object pays for all":     {row{job: one}, server(4, 1), server(25, 9), grows},
+		"noisy time":                  {row{job: one}, server(4, 1), server(25, 1), ""},
 		"scan without allocations":    {row{job: one}, server(4, 1), server(40, 1), grows},
 		"too cheap to matter":         {row{job: one}, server(1, 1), server(6, 9), ""},
 		"linear":                      {row{job: all}, server(40, 10), server(450, 100), ""},

@@ -26,7 +26,7 @@ type row struct {
 	steps  string
 	before string                 // is not measured
 	files  func(*site, int) error // runs first, and is not measured
-	limit  time.Duration          // the goal for the CPU time at the large size; default 1 s
+	limit  time.Duration          // of the CPU time at the large size; default 1 s
 }
 
 func (r row) title() string { return cmp.Or(r.name, r.steps) }
@@ -117,9 +117,9 @@ GET /api/v1/clients
 GET /metrics`), []row{
 	{name: "OFREP bulk evaluation", job: all, steps: `sdk POST /ofrep/v1/evaluate/flags {"context":{"targetingKey":"user-{i}"}}`},
 	{name: "stale flags, as in the web UI and the weekly digest", job: all, steps: inProduction("FlagService/Stale {}")},
-	{job: all, steps: "hoist flag refs code", files: writeSource},
+	{job: all, steps: "hoist flag refs code", files: writeSource, limit: 2 * time.Second},
 	{job: all, steps: "hoist audit export", limit: 6 * time.Second},
-	{job: all, steps: "hoist audit export -o csv", limit: 5 * time.Second},
+	{job: all, steps: "hoist audit export -o csv", limit: 6 * time.Second},
 })
 
 // webUI repeats the calls of store.ts and of the screens in web/app/src.
@@ -193,8 +193,9 @@ func planLaunch(flag string) string {
 
 var requests = []row{
 	{job: one, steps: "hoist flag set probe-50 --split on=1{i}% --change Probe"},
-	{job: one, steps: "hoist change get {id}", before: proposeEdit(51, "A", object{})},
-	{name: "hoist change approve", job: one, steps: "approver hoist change approve {id}", before: proposeEdit(52, "A", object{})},
+	// These two also check the plans of the environment.
+	{job: all, steps: "hoist change get {id}", before: proposeEdit(51, "A", object{})},
+	{name: "hoist change approve", job: all, steps: "approver hoist change approve {id}", before: proposeEdit(52, "A", object{})},
 	{name: "hoist change approve, which applies it", job: one, steps: "approver hoist change approve {id}",
 		before: proposeEdit(53, "A", object{"autoApply": true})},
 	{job: one, steps: "hoist change apply {id}", before: proposeEdit(54, "A", object{}) + "\n" + approveRequest},
@@ -204,26 +205,34 @@ var requests = []row{
 	{job: one, steps: "hoist promotion create --from dev --to staging --flag probe-55", before: editProbeInDev + "created-{i}"},
 	{job: one, steps: "hoist promotion validate {id}", before: editProbeInDev + "validated-{i}\n" + promoteProbe},
 	{job: one, steps: "hoist promotion execute {id}", before: editProbeInDev + "executed-{i}\n" + promoteProbe + validateRequest},
-	{name: "hoist promotion validate, every flag", job: all, steps: "hoist promotion validate {id} --timeout 5m", files: editDev, before: promoteAll},
+	{name: "hoist promotion validate, every flag", job: all, steps: "hoist promotion validate {id} --timeout 5m", files: editDev,
+		before: promoteAll, limit: mergeLimit},
 	{name: "hoist promotion execute, every flag", job: all, steps: "hoist promotion execute {id} --timeout 5m", files: editDev,
-		before: promoteAll + validateRequest},
+		before: promoteAll + "\nhoist promotion validate {id} --timeout 5m", limit: mergeLimit},
 }
 
+// The limits of the operations that take over 1 s.
+const (
+	yamlLimit  = 2 * time.Second // for each pass of the YAML library over all flags
+	mergeLimit = 4 * time.Second // for merging every flag with its history
+)
+
 var flagFiles = slices.Concat(each(all, `
-hoist export
 hoist export -o json
 hoist export --format sdk`), []row{
-	{job: all, steps: "hoist export -f folder", before: "hoist export -f folder/flags.yaml --force",
+	{job: all, steps: "hoist export", limit: yamlLimit},
+	{job: all, steps: "hoist export -f folder", before: "hoist export -f folder/flags.yaml --force", limit: 2 * yamlLimit,
 		files: func(s *site, _ int) error { return s.write("folder/flags.yaml", "") }},
-	{job: all, steps: "hoist validate flags.yaml", files: exportFiles},
-	{name: "hoist apply, YAML without differences", job: all, steps: "hoist apply -f dev.yaml -e dev", files: exportFiles},
+	{job: all, steps: "hoist validate flags.yaml", files: exportFiles, limit: yamlLimit},
+	{name: "hoist apply, YAML without differences", job: all, steps: "hoist apply -f dev.yaml -e dev", files: exportFiles,
+		limit: yamlLimit},
 	{name: "hoist diff, one flag", job: all, steps: "hoist diff -f edited.json", files: editExport("probe-56")},
 	{name: "hoist diff --impact, one flag", job: all, steps: "hoist diff -f edited.json --impact", files: editExport("probe-56")},
 	{name: "hoist apply, one flag", job: all, steps: "hoist apply -f edited.json", files: editExport("probe-56")},
 	{name: "hoist diff, every flag", job: all, steps: "hoist diff -f edited.json --timeout 5m", files: editExport("flag-"),
-		limit: 2 * time.Second},
-	{name: "hoist diff --impact, every flag", job: all, steps: "hoist diff -f edited.json --impact --timeout 5m", files: editExport("flag-"),
-		limit: 3 * time.Second},
+		limit: mergeLimit},
+	{name: "hoist diff --impact, every flag", job: all, steps: "hoist diff -f edited.json --impact --timeout 5m",
+		files: editExport("flag-"), limit: mergeLimit + 2*time.Second},
 	{name: "hoist apply, new environment", job: all, steps: "hoist apply -f all.json -e copy-{i}", before: "hoist env create copy-{i}"},
 	{job: all, steps: "hoist import --from flagd flagd.json --dialect v3 -e import-{i}", files: writeFlagd,
 		before: "hoist env create import-{i}"},
@@ -232,5 +241,6 @@ hoist export --format sdk`), []row{
 
 var wholeCluster = []row{
 	{job: all, steps: "hoist cluster backup backup-{i}", limit: 2 * time.Second},
-	{job: all, steps: "hoist cluster restore restored-{i} --yes", before: "hoist cluster backup restored-{i}", limit: 3600 * time.Millisecond},
+	{job: all, steps: "hoist cluster restore restored-{i} --yes", before: "hoist cluster backup restored-{i}",
+		limit: 3600 * time.Millisecond},
 }

@@ -107,8 +107,9 @@ func (o *options) printRows(sites []*site, selected *regexp.Regexp) error {
 			}
 		}
 		verdict := r.verdict(small, large, float64(o.large)/float64(o.small))
-		fmt.Printf("| %s | %s | %.0f → %.0f | %.1f → %.1f | %.1f → %.1f | %s | %s |\n", r.title(), r.job,
-			ms(small.total()), ms(large.total()), ms(small.server), ms(large.server), small.allocated/1e6, large.allocated/1e6, baseline, verdict)
+		fmt.Printf("| %s | %s | %.0f → %.0f | %.1f → %.1f | %.1f → %.1f | %s | %s |\n",
+			r.title(), r.job, ms(small.total()), ms(large.total()), ms(small.server), ms(large.server),
+			small.allocated/1e6, large.allocated/1e6, baseline, verdict)
 		if verdict != "" {
 			missed = errors.Join(missed, fmt.Errorf("%s %w: %s", r.title(), harness.ErrOutsideLimit, verdict))
 		}

@@ -14,7 +14,8 @@ func TestInbox_HasOpenRequestsOfCoveredEnvironments(t *testing.T) {
 	n := apitest.NewNodeAtNewestVersion(t)
 	n.PutFlagJSON(t, apitest.CheckoutFlagJSON)
 	admin := apitest.BearerHeader(n.CreateToken(t, "root", model.Grant{Role: model.RoleAdmin}))
-	outsider := apitest.BearerHeader(n.CreateToken(t, "outsider", model.Grant{Role: model.RoleViewer, Environments: []string{"production"}}))
+	elsewhere := model.Grant{Role: model.RoleViewer, Environments: []string{"production"}}
+	outsider := apitest.BearerHeader(n.CreateToken(t, "outsider", elsewhere))
 	web, _ := apitest.StartServer(t, n, apitest.WithAuth)
 	call := func(procedure, body string, caller []string) string {
 		got := apitest.Post(t, web.URL+"/hoist.v1."+procedure, body, caller...)

@@ -19,8 +19,8 @@ type Ledger interface {
 	Head() (seq uint64, hash string)
 	// Find returns matching events older than before, newest first. A before of 0 starts at the newest event.
 	Find(filter model.AuditFilter, before uint64, limit int) ([]model.Written, error)
-	// Select returns events that follow after and match any filter, in order, up to approximately bytes. It may stop early, and never passes
-	// a missing event. scanned is the last event that the result covers.
+	// Select returns events that follow after and match any filter, in order, up to approximately bytes. It may stop early, and never
+	// passes a missing event. scanned is the last event that the result covers.
 	Select(filters []model.AuditFilter, after uint64, bytes int) (events []model.Written, scanned uint64, err error)
 	// AuditEvents returns the events that follow after, in order, up to limit events or approximately bytes.
 	AuditEvents(after uint64, limit, bytes int) ([]model.Written, error)

@@ -110,6 +110,9 @@ for (const mode of modes) {
     await page.getByRole("switch", { name: "Targeting", checked: true }).waitFor();
     await submit(page, mode.label("Save"), /acme.* on instead of off/);
     assert.deepEqual([await own.evaluateVariant("pilot", { targetingKey: "acme" }), await own.evaluateVariant("pilot")], ["on", "off"]);
+    // A dialog that opens on the earlier state would ask again.
+    await page.getByRole("heading", { name: "Not saved yet" }).waitFor({ state: "detached" });
+    await page.getByRole("switch", { name: "Targeting", checked: true }).waitFor();
 
     await page.getByRole("link", { name: "History" }).click();
     await button(page, "Restore").click();

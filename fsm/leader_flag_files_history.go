@@ -25,16 +25,36 @@ type itemHistory struct {
 	current  []byte
 	created  uint64 // 0 if the item does not exist
 
-	compared *[]comparedPair // the results of differences, because a merge needs the same ones repeatedly; may be nil
+	// A merge needs the same results repeatedly.
+	compared   *pairCache[[]merge.Difference]
+	normalized *pairCache[[]byte]
 }
 
-type comparedPair struct {
-	before, after []byte
-	differences   []merge.Difference
+// pairCache holds the results of a function of two definitions. A nil cache holds nothing.
+type pairCache[T any] []pairResult[T]
+
+type pairResult[T any] struct {
+	first, second []byte
+	result        T
+}
+
+func (c *pairCache[T]) get(first, second []byte, compute func() T) T {
+	if c == nil {
+		return compute()
+	}
+	for _, known := range *c {
+		if bytes.Equal(known.first, first) && bytes.Equal(known.second, second) {
+			return known.result
+		}
+	}
+	result := compute()
+	*c = append(*c, pairResult[T]{first, second, result})
+	return result
 }
 
 func (d *definitions) historyOf(kind model.ObjectKind, key string) itemHistory {
-	h := itemHistory{kind: kind, node: nodeName(kind, key), versions: d.versions(kind, key), compared: new([]comparedPair)}
+	h := itemHistory{kind: kind, node: nodeName(kind, key), versions: d.versions(kind, key),
+		compared: new(pairCache[[]merge.Difference]), normalized: new(pairCache[[]byte])}
 	if it, exists := d.item(kind, key); exists {
 		h.current, h.created = it.fullVersion().Record, it.Created
 	}
@@ -57,7 +77,9 @@ func (h itemHistory) normalize(definition, stored []byte) []byte {
 	case h.kind == model.ObjectSegment:
 		return merge.SegmentInStoredOrder(mustDecodeSegment(definition), mustDecodeSegment(stored)).Canonical()
 	}
-	return normalizeForComparison(mustDecodeFlag(definition), mustDecodeFlag(stored)).Canonical()
+	return h.normalized.get(definition, stored, func() []byte {
+		return normalizeForComparison(mustDecodeFlag(definition), mustDecodeFlag(stored)).Canonical()
+	})
 }
 
 // matches reports whether writing a definition over another would change nothing.
@@ -71,14 +93,8 @@ func (h itemHistory) differences(before, after []byte) []merge.Difference {
 		return nil
 	case before == nil || after == nil:
 		return []merge.Difference{{}}
-	case h.compared == nil:
-		return h.compare(before, after)
 	}
-	at := slices.IndexFunc(*h.compared, func(p comparedPair) bool { return bytes.Equal(p.before, before) && bytes.Equal(p.after, after) })
-	if at < 0 {
-		at, *h.compared = len(*h.compared), append(*h.compared, comparedPair{before, after, h.compare(before, after)})
-	}
-	return slices.Clone((*h.compared)[at].differences)
+	return slices.Clone(h.compared.get(before, after, func() []merge.Difference { return h.compare(before, after) }))
 }
 
 func (h itemHistory) compare(before, after []byte) []merge.Difference {
@@ -157,7 +173,7 @@ func (h itemHistory) overwrittenWrites(record, result []byte) (writes []drift.Wr
 
 // overtakenWrites returns the writes whose targets a result still lists, but behind a further rule that can serve another variant.
 func (h itemHistory) overtakenWrites(record, result []byte, drifted []merge.Difference) (writes []drift.Write) {
-	if h.kind != model.ObjectFlag || h.current == nil || result == nil {
+	if h.kind != model.ObjectFlag || h.current == nil || result == nil || len(drifted) == 0 {
 		return nil
 	}
 	current, merged := mustDecodeFlag(h.current), mustDecodeFlag(result)

@@ -43,10 +43,17 @@ type laterComparison struct {
 // NewComparison compares all flags that a previewed write affects. request is nil unless the write is a change request.
 func NewComparison(state *fsm.State, before, after *fsm.Environment, request *fsm.Change) Comparison {
 	write := fsm.EffectBetween(before, after)
-	c := Comparison{Before: before.Snapshot(), After: after.Snapshot(), Flags: affectedKeys(write)}
-	if c.AddEffect(state, write, request); c.Effect.IsDeferred {
+	c := ComparisonOf(before, after, write, effect.Describe(state, write, effect.Options{Request: request}))
+	if c.Effect.IsDeferred {
 		c.moveToStart(state, before, request)
 	}
+	return c
+}
+
+// ComparisonOf is NewComparison for an immediate write whose effect is described already.
+func ComparisonOf(before, after *fsm.Environment, write *fsm.WriteEffect, described *effect.Effect) Comparison {
+	c := Comparison{Before: before.Snapshot(), After: after.Snapshot(), Flags: affectedKeys(write)}
+	c.AddEffect(described)
 	return c
 }
 
@@ -67,8 +74,8 @@ func (c *Comparison) moveToStart(state *fsm.State, env *fsm.Environment, request
 }
 
 // AddEffect sets Effect, and adds its later stages to the comparison.
-func (c *Comparison) AddEffect(state *fsm.State, write *fsm.WriteEffect, request *fsm.Change) {
-	c.Effect = effect.Describe(state, write, effect.Options{Request: request})
+func (c *Comparison) AddEffect(described *effect.Effect) {
+	c.Effect = described
 	for _, f := range c.Effect.Flags {
 		if _, compared := slices.BinarySearch(c.Flags, f.Key); !compared {
 			continue

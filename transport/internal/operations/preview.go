@@ -5,6 +5,7 @@ import (
 
 	"github.com/hoistflags/hoist/fsm"
 	"github.com/hoistflags/hoist/fsm/model"
+	"github.com/hoistflags/hoist/internal/explain/effect"
 	hoistv1 "github.com/hoistflags/hoist/transport/api/hoist/v1"
 	"github.com/hoistflags/hoist/transport/auth"
 	"github.com/hoistflags/hoist/transport/internal/impact"
@@ -128,7 +129,7 @@ func addDraftEffect(c *impact.Comparison, state *fsm.State, caller auth.Caller, 
 		return err
 	}
 	if after, rejection := state.AfterCommands(env, caller.Actor, []fsm.Command{withStoredEndDates(env, nil, put)}); rejection == nil {
-		c.AddEffect(state, fsm.EffectBetween(env, after), nil)
+		c.AddEffect(effect.Describe(state, fsm.EffectBetween(env, after), effect.Options{}))
 	}
 	return nil
 }

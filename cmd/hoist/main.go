@@ -1,7 +1,8 @@
 // Command hoist is a feature flag and progressive delivery system in one binary: the server with embedded Raft, its CLI, and a failover
 // demo.
 //
-// main only handles signals, the version and the memory limit. The command tree is in internal/program; DESIGN.md describes the other packages.
+// main only handles signals, the version and the memory limit. The command tree is in internal/program; DESIGN.md describes the other
+// packages.
 package main
 
 import (

@@ -118,13 +118,15 @@ func (it *listItem) readPlain(reader *jsonReader) bool {
 	case bytes.Contains(record, []byte(`"if":null`)): // checkBlanks reports it
 	case ok && it.kind == model.ObjectFlag:
 		if f, _, err := shortform.DecodeFlag(record); err == nil {
-			if it.key, problems = f.Key, f.Check(); len(problems) == 0 && len(lint.Flag(f)) == 0 {
+			it.key, problems = f.Key, f.Check()
+			if len(problems) == 0 && len(lint.Flag(f)) == 0 {
 				it.flag = f
 			}
 		}
 	case ok && it.kind == model.ObjectSegment:
 		if s, err := evaluator.DecodeSegment(record); err == nil {
-			if it.key, problems = s.Key, s.Check(); len(problems) == 0 && len(lint.Segment(s)) == 0 {
+			it.key, problems = s.Key, s.Check()
+			if len(problems) == 0 && len(lint.Segment(s)) == 0 {
 				it.segment = s
 			}
 		}

@@ -123,7 +123,7 @@ test("draft: the bar does not cover the field whose edit has opened it", async (
   const percentage = page.getByLabel("Percentage of on", { exact: true });
   const { y, height } = await percentage.boundingBox();
   await page.setViewportSize({ width: 1280, height: Math.ceil(y + height) + 40 });
-  await percentage.fill("30");
+  await typeInto(percentage, "30");
   await page.locator(".draft-bar .effect").waitFor();
   await eventually("the field is above the bar", async () => {
     const [field, bar] = [await percentage.boundingBox(), await page.locator(".draft-bar").boundingBox()];

@@ -124,13 +124,14 @@ func hasRunningGuards(state *fsm.State) bool {
 	})
 }
 
-// CheckBackup checks a backup against its manifest, and decodes every record without building the state.
+// CheckBackup returns the manifest and the error that ReadBackup would return, without building the state.
 func CheckBackup(file []byte) (Manifest, error) {
 	b, err := splitBackup(sectionOf(file))
-	if err == nil {
-		_, err = b.measure()
+	if err != nil {
+		return Manifest{}, err
 	}
-	return b.manifest, err
+	summary, err := summarizeCompressed(fromStart(b.state), 0, reserveWithoutLimit)
+	return b.manifest, b.checkState(summary.DomainHash, err)
 }
 
 func sectionOf(file []byte) *io.SectionReader {

@@ -230,6 +230,14 @@ func (k *keyring) reconnectAfterRemoval() {
 	}
 }
 
+// wasRemoved reports whether this server has removed the key with this ID. Repeating that removal succeeds, because its response may have
+// been lost with the connections that it closed.
+func (k *keyring) wasRemoved(id string) bool {
+	k.mu.Lock()
+	defer k.mu.Unlock()
+	return slices.Contains(k.saved.Removed, id)
+}
+
 // HasKey reports whether this server accepts key.
 func (n *Node) HasKey(key []byte) bool {
 	n.keyring.mu.Lock()
@@ -267,7 +275,7 @@ func (n *Node) Keyring(ctx context.Context, verb, key string) ([]ServerKeys, err
 			strings.Join(silent, ", "))
 	case verb == KeyUse && len(without) > 0:
 		return all, reject("the key %s is missing on %s: install it first", key, strings.Join(without, ", "))
-	case verb == KeyRemove && len(without) == len(all):
+	case verb == KeyRemove && len(without) == len(all) && !n.keyring.wasRemoved(key):
 		return all, reject("no server has the key %s", key)
 	case verb == KeyRemove && len(using) > 0:
 		return all, reject("the key %s still encrypts what is sent by %s: use another one first", key, strings.Join(using, ", "))

@@ -71,7 +71,8 @@ func TestKeyring_RotatesKeyUnderWrites(t *testing.T) {
 	requireRejected("use another one first", cluster.KeyRemove, cluster.KeyID(old))
 	change(cluster.KeyUse, cluster.KeyID(fresh))
 	change(cluster.KeyRemove, cluster.KeyID(old))
-	requireRejected("no server has the key", cluster.KeyRemove, cluster.KeyID(old))
+	change(cluster.KeyRemove, cluster.KeyID(old)) // as after a lost response
+	requireRejected("no server has the key", cluster.KeyRemove, cluster.KeyID([]byte("never installed")))
 
 	address := nodes[0].Status().PeerAddr
 	for name, key := range map[string][]byte{"old": old, "new": fresh} {

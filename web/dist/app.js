@@ -1,1 +1,1 @@
-import"./chunk-MRIGCWUV.js";
+import"./chunk-I32JROUX.js";

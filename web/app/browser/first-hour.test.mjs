@@ -297,8 +297,13 @@ test("first hour: a team of two gets from an empty server to an archived flag wi
       .first()
       .waitFor();
     await link(admin.getByRole("navigation", { name: "Flag" }), "Settings").click();
+    await waitForPolls(admin); // otherwise the dialog may show the flag as it was before the colleague's approval
     await button(admin, "Archive").click();
     await field(dialog, "All environments").check();
+    for (const env of ["dev", "production"]) {
+      await dialog.getByText(`${env}: Flag ${flag} is evaluated by`).waitFor();
+    }
+    await dialog.getByText("No use was reported in staging").waitFor();
     await confirmDialog(admin, "Archive and propose");
     await admin.getByText(`Archived ${flag} in dev, staging. Change request opened in production.`).waitFor();
     await eventually("the request's title in Slack", () => mocks.slackMessages.some((message) => message.includes(`Archive ${flag}`)));

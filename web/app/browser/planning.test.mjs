@@ -580,6 +580,27 @@ test("the timeline marks a window that no longer has an effect", async (t) => {
   await timeline(page).getByText("No effect").waitFor();
 });
 
+test("a click that precedes the warning about a flag's use does not confirm its removal", async (t) => {
+  await hoist.call("FlagService/Put", { environment: "dev", flag: flag("busy", { enabled: true }) });
+  assert.equal(await hoist.evaluateVariant("busy"), "on");
+  const page = await open(t, "flag=busy");
+  const dialog = page.getByRole("dialog");
+  let finishCheck;
+  const clicked = new Promise((resolve) => (finishCheck = resolve));
+  await page.route(/SetArchived$/, (route) => clicked.then(() => route.fallback()));
+  await chooseAction(page, "Archive");
+  await dialog.getByText("Checking usage in dev").waitFor();
+  // The warning arrives after the click, while the dialog reads the flag again.
+  const warned = dialog.getByRole("list", { name: "Usage" }).getByText("is evaluated by").waitFor();
+  await page.route(/FlagService\/(Get|List)$/, (route) => warned.then(() => route.fallback()));
+  await button(dialog, "Archive").click();
+  finishCheck();
+  await button(dialog, "Retry").waitFor();
+  assert.equal(await hoist.evaluateVariant("busy"), "on");
+  await button(dialog, "Retry").click();
+  await page.getByText("Archived busy in dev").waitFor();
+});
+
 test("the dialog confirms the removal of a flag whose use it has shown", async (t) => {
   await hoist.call("FlagService/Put", { environment: "dev", flag: flag("used", { enabled: true }) });
   assert.equal(await hoist.evaluateVariant("used"), "on");

@@ -188,8 +188,10 @@ export function removeFlags(removal: Removal, current: string, keys: string[], d
     checks.set(versionOf(env), started);
     return started;
   };
+  /** The environments whose risk was shown before the last click. A warning that arrives after a click is not confirmed by it. */
+  let confirmedEnvs: string[] = [];
   const removeIn = async (env: string) => {
-    const confirmed = warned.has(env);
+    const confirmed = confirmedEnvs.includes(env);
     for (const key of affectedKeys(removal, env, keys).filter((k) => !proposals.get(env)?.keys.includes(k))) {
       const open = proposals.get(env);
       const expectedRevision = shown.get(env)?.value[keys.indexOf(key)]?.revision;
@@ -254,7 +256,10 @@ export function removeFlags(removal: Removal, current: string, keys: string[], d
       const proposed = pending().filter(isProtected).length;
       return proposed === 0 ? words.action : proposed === pending().length ? `Propose to ${removal}` : `${words.action} and propose`;
     },
-    shows: () => pending().flatMap((env) => shown.get(env) ?? []),
+    shows: () => {
+      confirmedEnvs = [...warned];
+      return pending().flatMap((env) => shown.get(env) ?? []);
+    },
     act: async () => {
       if (pending().length === 0 && ![...outcomes.value.values()].some(succeeded)) {
         throw new Error("Select at least one environment.");

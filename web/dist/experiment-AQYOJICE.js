@@ -1,1 +1,0 @@
-import{b as o,c as r}from"./chunk-5PQL7XUN.js";import"./chunk-COGGHOWW.js";import"./chunk-GAQSVRAV.js";import"./chunk-CNDQR46T.js";import"./chunk-SHVOSFXB.js";import"./chunk-2YXNTV3R.js";import"./chunk-QACPLPHO.js";import"./chunk-UQVJ3SMB.js";import"./chunk-BVVBROIN.js";import"./chunk-MRIGCWUV.js";export{r as Experiment,o as State};

@@ -1,1 +1,0 @@
-import{a as o,b as r}from"./chunk-V6F4KQWC.js";import"./chunk-JKQDEBA2.js";import"./chunk-2YXNTV3R.js";import"./chunk-SNEGJ7D7.js";import"./chunk-C45JQONO.js";import"./chunk-QACPLPHO.js";import"./chunk-UQVJ3SMB.js";import"./chunk-BVVBROIN.js";import"./chunk-MRIGCWUV.js";export{r as ReviewActions,o as confirmCancel};

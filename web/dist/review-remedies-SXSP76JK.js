@@ -1,1 +1,0 @@
-import{a as o,b as r,c as m}from"./chunk-SNEGJ7D7.js";import"./chunk-C45JQONO.js";import"./chunk-QACPLPHO.js";import"./chunk-UQVJ3SMB.js";import"./chunk-BVVBROIN.js";import"./chunk-MRIGCWUV.js";export{o as editActions,r as editAlternative,m as unblockActions};

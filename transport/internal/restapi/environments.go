@@ -95,7 +95,13 @@ func environmentList(state *fsm.State, all []*fsm.Environment, at rest.Position)
 }
 
 func (a environmentAPI) environments(_ context.Context, r *rest.Call) (*rest.Reply, error) {
-	return &rest.Reply{Value: environmentList(r.State, r.Caller.Environments(r.State), rest.At(r.State))}, nil
+	selected, next, err := selectPage(r, r.Caller.Environments(r.State), byID((*fsm.Environment).Key))
+	if err != nil {
+		return nil, err
+	}
+	out := environmentList(r.State, selected, rest.At(r.State))
+	out.NextCursor = next
+	return &rest.Reply{Value: out}, nil
 }
 
 func (a environmentAPI) environment(_ context.Context, r *rest.Call) (*rest.Reply, error) {

@@ -4,6 +4,7 @@ import (
 	"context"
 
 	"github.com/hoistflags/hoist/fsm"
+	hoistv1 "github.com/hoistflags/hoist/transport/api/hoist/v1"
 	"github.com/hoistflags/hoist/transport/auth"
 	"github.com/hoistflags/hoist/transport/internal/operations"
 	"github.com/hoistflags/hoist/transport/rest"
@@ -25,7 +26,11 @@ func (a memberAPI) list(ctx context.Context, r *rest.Call) (*rest.Reply, error) 
 	if err != nil {
 		return nil, err
 	}
-	return replyMessage(a.ops.List(ctx, r.State, r.Caller.Tenant, all))
+	out, err := a.ops.List(ctx, r.State, r.Caller.Tenant, all)
+	if err == nil {
+		out.Members, out.NextCursor, err = selectPage(r, out.GetMembers(), byID((*hoistv1.TenantMember).GetUser))
+	}
+	return replyMessage(out, err)
 }
 
 // offboardRequest names the user in the body, because a name can contain any character.

@@ -4,6 +4,7 @@ import (
 	"context"
 
 	"github.com/hoistflags/hoist/fsm"
+	hoistv1 "github.com/hoistflags/hoist/transport/api/hoist/v1"
 	"github.com/hoistflags/hoist/transport/auth"
 	"github.com/hoistflags/hoist/transport/internal/operations"
 	"github.com/hoistflags/hoist/transport/rest"
@@ -45,7 +46,11 @@ type targetUpdateRequest struct {
 }
 
 func (a notificationAPI) list(ctx context.Context, r *rest.Call) (*rest.Reply, error) {
-	return replyMessage(a.ops.List(ctx, r.State, r.Scope.Tenant))
+	out, err := a.ops.List(ctx, r.State, r.Scope.Tenant)
+	if err == nil {
+		out.Targets, out.NextCursor, err = selectPage(r, out.GetTargets(), byID((*hoistv1.NotificationTarget).GetKey))
+	}
+	return replyMessage(out, err)
 }
 
 func (a notificationAPI) get(ctx context.Context, r *rest.Call) (*rest.Reply, error) {

@@ -8,6 +8,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/hoistflags/hoist/fsm"
 	"github.com/hoistflags/hoist/transport"
 	"github.com/hoistflags/hoist/transport/internal/apitest"
 )
@@ -28,7 +29,16 @@ func TestREST_ListsHonourLimitAndAreCompleteWithoutIt(t *testing.T) {
 		write(http.MethodPost, "config/schedules/one-time", `{"flagId":"`+key+`","action":"DISABLE","startTime":"2090-01-01T00:00:00Z"}`)
 		write(http.MethodPut, "metrics/"+key, `{"kind":"rate","event":"purchase","good":"up","window":"1h"}`)
 	}
-	for path, field := range map[string]string{"rollouts": "rollouts", "config/schedules": "items", "metrics": "items"} {
+	for i := range count - 1 {
+		write(http.MethodPost, "config/tenants", fmt.Sprintf(`{"key":"tenant-%d"}`, i))
+	}
+	for i := range count - len(n.Store.State().Environments(fsm.DefaultTenant)) {
+		write(http.MethodPost, "config/environments", fmt.Sprintf(`{"key":"env-%d"}`, i))
+	}
+	for path, field := range map[string]string{
+		"rollouts": "rollouts", "config/schedules": "items", "metrics": "items", "config/tenants": "items", "config/environments": "items",
+		"usage": "flags",
+	} {
 		list := func(query string) (ids []string, next string) {
 			got := apitest.Do(t, http.MethodGet, web.URL+"/api/v1/"+path+"?"+query, "")
 			require.Equal(t, http.StatusOK, got.Status, got.Body)

@@ -29,6 +29,8 @@ type staleFlag struct {
 type staleList struct {
 	Items []staleFlag `json:"items"`
 	rest.Position
+	// Send this value as the parameter `cursor` to get the next page. It is absent on the last page.
+	NextCursor string `json:"nextCursor,omitempty"`
 	// True if a client downloads all flags without reporting which flags it evaluates. No flag is then reported as unused.
 	ReadWhole bool     `json:"readWhole"`
 	Warnings  []string `json:"warnings,omitempty"` // Why some flags without evaluations are not reported as unused.
@@ -48,8 +50,12 @@ func (c collection) listStale(ctx context.Context, r *rest.Call) (*rest.Reply, e
 	if err != nil {
 		return nil, err
 	}
-	out := staleList{nil, rest.At(r.State), found.GetReadWhole(), found.GetWarnings()}
-	for _, f := range found.GetFlags() {
+	selected, next, err := selectPage(r, found.GetFlags(), byID((*hoistv1.StaleFlag).GetKey))
+	if err != nil {
+		return nil, err
+	}
+	out := staleList{nil, rest.At(r.State), next, found.GetReadWhole(), found.GetWarnings()}
+	for _, f := range selected {
 		out.Items = append(out.Items, staleFlag{
 			f.GetKey(), f.GetOwner(), f.GetReasons(), operations.TimestampText(f.GetSince()), f.GetExpires(), f.GetTemporary(),
 			f.GetVerdict(),

@@ -28,10 +28,13 @@ type tenantBody struct {
 }
 
 func (a tenantAPI) tenants(_ context.Context, r *rest.Call) (*rest.Reply, error) {
-	out := rest.List[tenantBody]{Position: rest.At(r.State)}
-	for _, key := range operations.VisibleTenants(r.State, r.Caller) {
-		name, _ := r.State.TenantName(key)
-		out.Items = append(out.Items, tenantBody{key, name})
+	out, err := listPage(r, operations.VisibleTenants(r.State, r.Caller), byID(func(key string) string { return key }),
+		func(key string) (tenantBody, error) {
+			name, _ := r.State.TenantName(key)
+			return tenantBody{key, name}, nil
+		})
+	if err != nil {
+		return nil, err
 	}
 	return &rest.Reply{Value: out}, nil
 }

@@ -30,11 +30,15 @@ func (a usageAPI) list(ctx context.Context, r *rest.Call) (*rest.Reply, error) {
 		return nil, err
 	}
 	query := r.HTTP.URL.Query()
-	return replyMessage(a.ops.List(ctx, r.State, env, &hoistv1.ListUsageRequest{
+	out, err := a.ops.List(ctx, r.State, env, &hoistv1.ListUsageRequest{
 		Window:  query.Get("window"),
 		Keys:    query["flag"],
 		Include: query["include"],
-	}))
+	})
+	if err == nil {
+		out.Flags, out.NextCursor, err = selectPage(r, out.GetFlags(), byID((*hoistv1.FlagUsage).GetKey))
+	}
+	return replyMessage(out, err)
 }
 
 func (a usageAPI) get(ctx context.Context, r *rest.Call) (*rest.Reply, error) {

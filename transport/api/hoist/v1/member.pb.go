@@ -194,9 +194,11 @@ func (x *ListTenantMembersRequest) GetRead() *ReadOptions {
 }
 
 type ListTenantMembersResponse struct {
-	state         protoimpl.MessageState `protogen:"open.v1"`
-	Members       []*TenantMember        `protobuf:"bytes,1,rep,name=members,proto3" json:"members,omitempty"`
-	Position      *Position              `protobuf:"bytes,15,opt,name=position,proto3" json:"position,omitempty"`
+	state   protoimpl.MessageState `protogen:"open.v1"`
+	Members []*TenantMember        `protobuf:"bytes,1,rep,name=members,proto3" json:"members,omitempty"`
+	// Set by the REST API if `limit` left out members.
+	NextCursor    string    `protobuf:"bytes,2,opt,name=next_cursor,json=nextCursor,proto3" json:"next_cursor,omitempty"`
+	Position      *Position `protobuf:"bytes,15,opt,name=position,proto3" json:"position,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -236,6 +238,13 @@ func (x *ListTenantMembersResponse) GetMembers() []*TenantMember {
 		return x.Members
 	}
 	return nil
+}
+
+func (x *ListTenantMembersResponse) GetNextCursor() string {
+	if x != nil {
+		return x.NextCursor
+	}
+	return ""
 }
 
 func (x *ListTenantMembersResponse) GetPosition() *Position {
@@ -610,9 +619,11 @@ const file_hoist_v1_member_proto_rawDesc = "" +
 	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"W\n" +
 	"\x18ListTenantMembersRequest\x12\x10\n" +
 	"\x03all\x18\x01 \x01(\bR\x03all\x12)\n" +
-	"\x04read\x18\x0f \x01(\v2\x15.hoist.v1.ReadOptionsR\x04read\"}\n" +
+	"\x04read\x18\x0f \x01(\v2\x15.hoist.v1.ReadOptionsR\x04read\"\x9e\x01\n" +
 	"\x19ListTenantMembersResponse\x120\n" +
-	"\amembers\x18\x01 \x03(\v2\x16.hoist.v1.TenantMemberR\amembers\x12.\n" +
+	"\amembers\x18\x01 \x03(\v2\x16.hoist.v1.TenantMemberR\amembers\x12\x1f\n" +
+	"\vnext_cursor\x18\x02 \x01(\tR\n" +
+	"nextCursor\x12.\n" +
 	"\bposition\x18\x0f \x01(\v2\x12.hoist.v1.PositionR\bposition\"q\n" +
 	"\x15OffboardMemberRequest\x12\x12\n" +
 	"\x04user\x18\x01 \x01(\tR\x04user\x12\x16\n" +

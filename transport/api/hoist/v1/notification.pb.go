@@ -816,10 +816,12 @@ type ListNotificationTargetsResponse struct {
 	state   protoimpl.MessageState `protogen:"open.v1"`
 	Targets []*NotificationTarget  `protobuf:"bytes,1,rep,name=targets,proto3" json:"targets,omitempty"`
 	// The server that responds has no secrets_key_file, so it rejects new URLs and secrets.
-	SecretsKeyMissing bool      `protobuf:"varint,2,opt,name=secrets_key_missing,json=secretsKeyMissing,proto3" json:"secrets_key_missing,omitempty"`
-	Position          *Position `protobuf:"bytes,15,opt,name=position,proto3" json:"position,omitempty"`
-	unknownFields     protoimpl.UnknownFields
-	sizeCache         protoimpl.SizeCache
+	SecretsKeyMissing bool `protobuf:"varint,2,opt,name=secrets_key_missing,json=secretsKeyMissing,proto3" json:"secrets_key_missing,omitempty"`
+	// Set by the REST API if `limit` left out targets.
+	NextCursor    string    `protobuf:"bytes,3,opt,name=next_cursor,json=nextCursor,proto3" json:"next_cursor,omitempty"`
+	Position      *Position `protobuf:"bytes,15,opt,name=position,proto3" json:"position,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
 }
 
 func (x *ListNotificationTargetsResponse) Reset() {
@@ -864,6 +866,13 @@ func (x *ListNotificationTargetsResponse) GetSecretsKeyMissing() bool {
 		return x.SecretsKeyMissing
 	}
 	return false
+}
+
+func (x *ListNotificationTargetsResponse) GetNextCursor() string {
+	if x != nil {
+		return x.NextCursor
+	}
+	return ""
 }
 
 func (x *ListNotificationTargetsResponse) GetPosition() *Position {
@@ -1387,10 +1396,12 @@ const file_hoist_v1_notification_proto_rawDesc = "" +
 	"deliveries\x12.\n" +
 	"\bposition\x18\x0f \x01(\v2\x12.hoist.v1.PositionR\bposition\"K\n" +
 	"\x1eListNotificationTargetsRequest\x12)\n" +
-	"\x04read\x18\x0f \x01(\v2\x15.hoist.v1.ReadOptionsR\x04read\"\xb9\x01\n" +
+	"\x04read\x18\x0f \x01(\v2\x15.hoist.v1.ReadOptionsR\x04read\"\xda\x01\n" +
 	"\x1fListNotificationTargetsResponse\x126\n" +
 	"\atargets\x18\x01 \x03(\v2\x1c.hoist.v1.NotificationTargetR\atargets\x12.\n" +
-	"\x13secrets_key_missing\x18\x02 \x01(\bR\x11secretsKeyMissing\x12.\n" +
+	"\x13secrets_key_missing\x18\x02 \x01(\bR\x11secretsKeyMissing\x12\x1f\n" +
+	"\vnext_cursor\x18\x03 \x01(\tR\n" +
+	"nextCursor\x12.\n" +
 	"\bposition\x18\x0f \x01(\v2\x12.hoist.v1.PositionR\bposition\"a\n" +
 	"\x1fDeleteNotificationTargetRequest\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12,\n" +

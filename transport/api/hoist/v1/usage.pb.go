@@ -275,9 +275,11 @@ type ListUsageResponse struct {
 	// Sorted by key.
 	UnknownKeys []*UnknownKeyUsage `protobuf:"bytes,3,rep,name=unknown_keys,json=unknownKeys,proto3" json:"unknown_keys,omitempty"`
 	// Sorted by name.
-	Attributes    []*AttributeUsage `protobuf:"bytes,4,rep,name=attributes,proto3" json:"attributes,omitempty"`
-	Coverage      *UsageCoverage    `protobuf:"bytes,5,opt,name=coverage,proto3" json:"coverage,omitempty"`
-	Position      *Position         `protobuf:"bytes,6,opt,name=position,proto3" json:"position,omitempty"`
+	Attributes []*AttributeUsage `protobuf:"bytes,4,rep,name=attributes,proto3" json:"attributes,omitempty"`
+	Coverage   *UsageCoverage    `protobuf:"bytes,5,opt,name=coverage,proto3" json:"coverage,omitempty"`
+	Position   *Position         `protobuf:"bytes,6,opt,name=position,proto3" json:"position,omitempty"`
+	// Set by the REST API if `limit` left out flags.
+	NextCursor    string `protobuf:"bytes,7,opt,name=next_cursor,json=nextCursor,proto3" json:"next_cursor,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -352,6 +354,13 @@ func (x *ListUsageResponse) GetPosition() *Position {
 		return x.Position
 	}
 	return nil
+}
+
+func (x *ListUsageResponse) GetNextCursor() string {
+	if x != nil {
+		return x.NextCursor
+	}
+	return ""
 }
 
 // FlagUsage is the use of a flag within the window.
@@ -1098,7 +1107,7 @@ const file_hoist_v1_usage_proto_rawDesc = "" +
 	"\x04keys\x18\x02 \x03(\tR\x04keys\x12\x16\n" +
 	"\x06window\x18\x03 \x01(\tR\x06window\x12\x18\n" +
 	"\ainclude\x18\x04 \x03(\tR\ainclude\x12)\n" +
-	"\x04read\x18\x05 \x01(\v2\x15.hoist.v1.ReadOptionsR\x04read\"\xd4\x02\n" +
+	"\x04read\x18\x05 \x01(\v2\x15.hoist.v1.ReadOptionsR\x04read\"\xf5\x02\n" +
 	"\x11ListUsageResponse\x12)\n" +
 	"\x05flags\x18\x01 \x03(\v2\x13.hoist.v1.FlagUsageR\x05flags\x127\n" +
 	"\fbulk_readers\x18\x02 \x03(\v2\x14.hoist.v1.BulkReaderR\vbulkReaders\x12<\n" +
@@ -1107,7 +1116,9 @@ const file_hoist_v1_usage_proto_rawDesc = "" +
 	"attributes\x18\x04 \x03(\v2\x18.hoist.v1.AttributeUsageR\n" +
 	"attributes\x123\n" +
 	"\bcoverage\x18\x05 \x01(\v2\x17.hoist.v1.UsageCoverageR\bcoverage\x12.\n" +
-	"\bposition\x18\x06 \x01(\v2\x12.hoist.v1.PositionR\bposition\"\xf9\x02\n" +
+	"\bposition\x18\x06 \x01(\v2\x12.hoist.v1.PositionR\bposition\x12\x1f\n" +
+	"\vnext_cursor\x18\a \x01(\tR\n" +
+	"nextCursor\"\xf9\x02\n" +
 	"\tFlagUsage\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12 \n" +
 	"\vevaluations\x18\x02 \x01(\x04R\vevaluations\x12=\n" +

@@ -206,6 +206,7 @@ func (i *Instance) serveUntilDone(ctx context.Context, drainTime time.Duration) 
 	ctx, stop := afterDrain(ctx, i.api, drainTime, i.logger)
 	defer stop()
 	go releaseIdleMemory(ctx)
+	limitCollectionRate(ctx)
 	var cause error
 	select {
 	case <-ctx.Done():

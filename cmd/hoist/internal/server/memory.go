@@ -25,7 +25,8 @@ const (
 	edgeGCPercent   = 50
 )
 
-// GOGC is lowered for a large heap. Otherwise a server with many flags would use three times their size.
+// GOGC is lowered for a large heap, except while it is collected more than once a second. Otherwise a server with many flags would always
+// use three times their size.
 const (
 	minGCPercent     = 40
 	garbageAllowance = 48 << 20 // bytes of garbage that are always allowed
@@ -146,6 +147,22 @@ func releaseIdleMemory(ctx context.Context) {
 			setGCPercent(int(min(serverGCPercent, max(minGCPercent, 100*garbageAllowance/live))))
 		}
 	}
+}
+
+// limitCollectionRate raises GOGC whenever two collections are less than a second apart, until ctx ends. Each collection marks the whole
+// state, so they would otherwise take a quarter of the time of a large request. releaseIdleMemory lowers GOGC again.
+func limitCollectionRate(ctx context.Context) {
+	var afterCollection func(previous time.Time)
+	afterCollection = func(previous time.Time) {
+		if ctx.Err() != nil {
+			return
+		}
+		if time.Since(previous) < time.Second {
+			setGCPercent(serverGCPercent)
+		}
+		runtime.AddCleanup(new(*byte), afterCollection, time.Now())
+	}
+	afterCollection(time.Time{})
 }
 
 // heapUsage holds heap statistics in bytes.

@@ -6,6 +6,7 @@ import (
 	"os"
 	"runtime"
 	"runtime/debug"
+	"runtime/metrics"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -58,6 +59,18 @@ func TestDefaultMemoryLimit_PrefersTheContainerToTheMachine(t *testing.T) {
 		require.Equal(t, c.limit, limit, name)
 		require.Equal(t, c.source, source, name)
 	}
+}
+
+func TestLimitCollectionRate_RaisesGOGCForFrequentCollections(t *testing.T) {
+	t.Setenv("GOGC", "")
+	defer debug.SetGCPercent(debug.SetGCPercent(minGCPercent))
+	limitCollectionRate(t.Context())
+	require.Eventually(t, func() bool {
+		runtime.GC()
+		percent := []metrics.Sample{{Name: "/gc/gogc:percent"}}
+		metrics.Read(percent)
+		return percent[0].Value.Uint64() == serverGCPercent
+	}, time.Minute, 10*time.Millisecond)
 }
 
 // Memory of a large write is released in the first quiet second, and memory that was still in use then is released later.

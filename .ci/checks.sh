@@ -28,6 +28,7 @@ check tools           always  go   -                                   test_tool
 check rest            always  go   hoist,python3                       make_target rest
 check conformance     always  go   hoist,servers                       make_target conformance
 check terraform       changed go   hoist,servers,tofu                  make_target terraform
+check chart           changed go   servers,helm,python3                make_slow_target chart
 check compat          always  go   hoist,npx                           make_target compat-server
 check importers       changed go   npm,python3                         make_target importers
 check packages        changed go   debian,root                         check_packages
@@ -47,7 +48,6 @@ check checkweb        always  sdk  hoist,servers,npm,python3,chromium  make_slow
 check contract        always  sdk  hoist,debian,oldest,npm,python3     run_contract_tests
 
 check sim             always  low  -                                   make_slow_target sim SEEDS=16
-check chart           changed low  servers,helm,python3                make_slow_target chart
 check race-build      changed low  cc                                  make_slow_target race-build PKG=./cluster/...
 check sim-experiments release low2 -                                   simulate ./internal/experiment/sequential 1000
 check sim-requests    release low3 -                                   simulate ./internal/leader/requesthealth 500

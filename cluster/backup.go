@@ -29,6 +29,7 @@ type Manifest struct {
 	Node           string    `json:"node"`            // name of the server that wrote it
 	AgeMS          int64     `json:"age_ms"`          // staleness of the data when the backup was taken; see Node.Age
 	At             time.Time `json:"at"`
+	StateSize      int64     `json:"state_size,omitempty"`    // estimated bytes of memory, as the quota counts them; 0 if unknown
 	ArchiveSize    int64     `json:"archive_size,omitempty"`  // size of the archives at the end of the file; 0 if there are none
 	ArchiveError   string    `json:"archive_error,omitempty"` // why the server's archives are missing or incomplete
 }
@@ -54,16 +55,26 @@ func (n *Node) Backup() (manifest Manifest, file []byte, err error) {
 // WithBackup calls use with this node's state and archives as one file, which is valid until use returns. It needs no leader: the file
 // holds the local data, and the manifest records its age. An archive error does not prevent a backup of the state; see
 // Manifest.ArchiveError.
-func (n *Node) WithBackup(use func(Manifest, *io.SectionReader) error) error {
+func (n *Node) WithBackup(use func(Manifest, *io.SectionReader) error) error { return n.withBackup(false, use) }
+
+// WriteBackup writes the file of WithBackup. Without its archives, the file takes a fraction of the time.
+func (n *Node) WriteBackup(to io.Writer, omitArchives bool) error {
+	return n.withBackup(omitArchives, func(_ Manifest, file *io.SectionReader) error {
+		_, err := io.Copy(to, file)
+		return err
+	})
+}
+
+func (n *Node) withBackup(omitArchives bool, use func(Manifest, *io.SectionReader) error) error {
 	s := n.newSpool()
-	m, file, err := n.writeBackup(s)
+	m, file, err := n.spoolBackup(s, omitArchives)
 	if err == nil {
 		err = use(m, file)
 	}
 	return errors.Join(err, s.Close())
 }
 
-func (n *Node) writeBackup(s spool) (Manifest, *io.SectionReader, error) {
+func (n *Node) spoolBackup(s spool, omitArchives bool) (Manifest, *io.SectionReader, error) {
 	state := n.cfg.Store.State()
 	if state.Epoch() == "" {
 		return Manifest{}, nil, &model.Error{
@@ -80,12 +91,13 @@ func (n *Node) writeBackup(s spool) (Manifest, *io.SectionReader, error) {
 		Revision:       state.Index(),
 		ClusterVersion: state.ClusterVersion(),
 		DomainHash:     state.DomainHash(),
+		StateSize:      state.Size(),
 		Node:           n.cfg.NodeName,
 
 		AgeMS: n.Age().Milliseconds(),
 		At:    time.Now().UTC(),
 	}
-	file, err := n.writeContent(s, state, &m)
+	file, err := n.writeContent(s, state, &m, omitArchives)
 	if err != nil {
 		return Manifest{}, nil, fmt.Errorf("backup: %w", err)
 	}
@@ -93,12 +105,16 @@ func (n *Node) writeBackup(s spool) (Manifest, *io.SectionReader, error) {
 }
 
 // writeContent writes the state and the archives, completes the manifest, and puts it directly before them.
-func (n *Node) writeContent(s spool, state *fsm.State, m *Manifest) (*io.SectionReader, error) {
+func (n *Node) writeContent(s spool, state *fsm.State, m *Manifest, omitArchives bool) (*io.SectionReader, error) {
 	compressed, err := writeSection(s, maxManifest, func(w io.Writer) error { return compressState(state, w) })
 	if err != nil {
 		return nil, err
 	}
-	m.ArchiveSize, err = n.archives.export(state, s, maxManifest+compressed.Size(), archiveBudget(compressed.Size()))
+	if omitArchives {
+		m.ArchiveError = "the request for the backup omitted them"
+	} else {
+		m.ArchiveSize, err = n.archives.export(state, s, maxManifest+compressed.Size(), archiveBudget(compressed.Size()))
+	}
 	if err != nil {
 		m.ArchiveError = err.Error()
 	}

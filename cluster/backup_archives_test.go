@@ -108,6 +108,22 @@ func TestRestore_BringsArchivesToEveryServer_Long(t *testing.T) {
 	}
 }
 
+func TestWriteBackup_CanOmitArchives(t *testing.T) {
+	t.Parallel()
+	source, store := openNode(t, cluster.Config{})
+	writeAuditEvents(t, source, 10)
+	for _, omit := range []bool{false, true} {
+		var file bytes.Buffer
+		require.NoError(t, source.WriteBackup(&file, omit))
+		m, state, err := cluster.ReadBackup(file.Bytes())
+		require.NoError(t, err)
+		require.Equal(t, store.State().DomainHash(), state.DomainHash())
+		require.Equal(t, state.Size(), m.StateSize)
+		require.Equal(t, omit, m.ArchiveSize == 0)
+		require.Equal(t, omit, m.ArchiveError != "", "a restore warns of missing archives")
+	}
+}
+
 // Decompressing everything after the manifest yields only the state.
 func TestBackup_ArchivesAreInASkippableFrame(t *testing.T) {
 	source, store := openNode(t, cluster.Config{})

@@ -76,7 +76,9 @@ func (n *Node) RestoreFrom(ctx context.Context, receive func(file io.Writer) (Re
 
 // readForRestore loads the state of a backup, unless it is too large for the servers.
 func (n *Node) readForRestore(b backupParts) (*fsm.State, error) {
-	if q := n.StateQuota(); q.Bytes > 0 {
+	// Releases estimate sizes differently, so the manifest decides only if it leaves a wide margin.
+	stated := b.manifest.StateSize
+	if q := n.StateQuota(); q.Bytes > 0 && (stated == 0 || q.IsExceededBy(2*stated)) {
 		size, err := b.measure()
 		if err != nil {
 			return nil, err

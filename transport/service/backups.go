@@ -41,47 +41,13 @@ type RestoreOptions struct {
 	KeepMitigations bool
 }
 
-// backupStreamer is a ClusterAdmin that does not hold a backup in memory.
-type backupStreamer interface {
-	WriteBackup(to io.Writer) error
-	// RestoreFrom restores the backup that receive writes. After an error from receive, nothing has changed.
-	RestoreFrom(ctx context.Context, receive func(file io.Writer) (RestoreOptions, error)) (BackupRestored, error)
-}
-
-// bufferedBackups is the backupStreamer of any other ClusterAdmin.
-type bufferedBackups struct{ ClusterAdmin }
-
-func (b bufferedBackups) WriteBackup(to io.Writer) error {
-	file, err := b.Backup()
-	if err == nil {
-		_, err = to.Write(file)
-	}
-	return err
-}
-
-func (b bufferedBackups) RestoreFrom(ctx context.Context, receive func(io.Writer) (RestoreOptions, error)) (BackupRestored, error) {
-	var file bytes.Buffer
-	options, err := receive(&file)
-	if err != nil {
-		return BackupRestored{}, err
-	}
-	return b.Restore(ctx, file.Bytes(), options)
-}
-
-func streamerOf(admin ClusterAdmin) backupStreamer {
-	if streamer, ok := admin.(backupStreamer); ok {
-		return streamer
-	}
-	return bufferedBackups{admin}
-}
-
 // Backup streams a backup in chunks. The whole file is built first, so it is a consistent snapshot.
-func (s backupService) Backup(_ context.Context, _ *hoistv1.BackupRequest, stream *connect.ServerStream[hoistv1.BackupResponse]) error {
+func (s backupService) Backup(_ context.Context, r *hoistv1.BackupRequest, stream *connect.ServerStream[hoistv1.BackupResponse]) error {
 	admin, err := s.admin()
 	if err != nil {
 		return err
 	}
-	return streamerOf(admin).WriteBackup(backupSender{stream})
+	return admin.WriteBackup(backupSender{stream}, r.GetOmitArchives())
 }
 
 type backupSender struct {
@@ -107,7 +73,7 @@ func (s backupService) Restore(
 		return nil, err
 	}
 	isForeign := false
-	done, err := streamerOf(admin).RestoreFrom(ctx, func(file io.Writer) (RestoreOptions, error) {
+	done, err := admin.RestoreFrom(ctx, func(file io.Writer) (RestoreOptions, error) {
 		start, options, err := receiveBackup(stream, file, admin.MaxBackup())
 		// The clients of another cluster have yet to connect. They can from the moment of the restore, which the response may trail.
 		if isForeign = err == nil && s.directory != nil && isOfOtherCluster(start, s.store.State().ClusterID()); isForeign {

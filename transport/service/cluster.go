@@ -2,6 +2,7 @@ package service
 
 import (
 	"context"
+	"io"
 	"slices"
 	"time"
 
@@ -25,10 +26,11 @@ type ClusterAdmin interface {
 	Transfer(ctx context.Context, to string) error
 	// Snapshot writes a snapshot of this server's state, so that the log can be compacted.
 	Snapshot(ctx context.Context) (index uint64, err error)
-	// Backup returns the whole state in the format that Restore accepts.
-	Backup() (file []byte, err error)
-	// Restore replaces the state of the whole cluster.
-	Restore(ctx context.Context, file []byte, options RestoreOptions) (BackupRestored, error)
+	// WriteBackup writes a backup in the format that RestoreFrom accepts.
+	WriteBackup(to io.Writer, omitArchives bool) error
+	// RestoreFrom replaces the state of the whole cluster with the backup that receive writes. After an error from receive, nothing has
+	// changed.
+	RestoreFrom(ctx context.Context, receive func(file io.Writer) (RestoreOptions, error)) (BackupRestored, error)
 	MaxBackup() int // maximum backup size in bytes
 }
 

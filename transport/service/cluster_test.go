@@ -3,6 +3,7 @@ package service_test
 import (
 	"bytes"
 	"context"
+	"io"
 	"testing"
 
 	"connectrpc.com/connect"
@@ -40,14 +41,24 @@ func (a *fakeClusterAdmin) Transfer(context.Context, string) error {
 
 func (a *fakeClusterAdmin) Snapshot(context.Context) (uint64, error) { return 7, nil }
 
-func (a *fakeClusterAdmin) Backup() ([]byte, error) {
-	return bytes.Repeat([]byte("state"), 300_000), nil
+var fakeBackup = bytes.Repeat([]byte("state"), 300_000)
+
+func (a *fakeClusterAdmin) WriteBackup(to io.Writer, _ bool) error {
+	_, err := to.Write(fakeBackup)
+	return err
 }
 
 func (a *fakeClusterAdmin) MaxBackup() int { return 2_000_000 }
 
-func (a *fakeClusterAdmin) Restore(_ context.Context, file []byte, options service.RestoreOptions) (service.BackupRestored, error) {
-	a.restored, a.restoreOptions = file, options
+func (a *fakeClusterAdmin) RestoreFrom(
+	_ context.Context, receive func(io.Writer) (service.RestoreOptions, error),
+) (service.BackupRestored, error) {
+	var file bytes.Buffer
+	options, err := receive(&file)
+	if err != nil {
+		return service.BackupRestored{}, err
+	}
+	a.restored, a.restoreOptions = file.Bytes(), options
 	return service.BackupRestored{Revision: 9, Verified: []string{"n1"}, Missing: []string{"n2"}}, nil
 }
 
@@ -62,9 +73,7 @@ func TestBackupService_StreamsChunksBothWays(t *testing.T) {
 		file = append(file, down.Msg().GetPart()...)
 	}
 	require.NoError(t, down.Err())
-	want, err := a.Backup()
-	require.NoError(t, err)
-	require.Equal(t, want, file)
+	require.Equal(t, fakeBackup, file)
 
 	restore := func(parts int) (*hoistv1.RestoreBackupResponse, error) {
 		up, err := c.Restore(t.Context())

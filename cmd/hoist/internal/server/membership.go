@@ -93,32 +93,15 @@ func (m membership) Keyring(ctx context.Context, action, key string) (all []serv
 
 func (m membership) MaxBackup() int { return cluster.MaxBackup }
 
-func (m membership) Backup() ([]byte, error) {
-	_, file, err := m.node.Backup()
-	return file, err
-}
-
-func (m membership) WriteBackup(to io.Writer) error {
-	return m.node.WithBackup(func(_ cluster.Manifest, file *io.SectionReader) error {
-		_, err := io.Copy(to, file)
-		return err
-	})
-}
-
-func (m membership) Restore(ctx context.Context, file []byte, options service.RestoreOptions) (service.BackupRestored, error) {
-	return restoreResult(m.node.RestoreWith(ctx, file, cluster.RestoreOptions(options)))
-}
+func (m membership) WriteBackup(to io.Writer, omitArchives bool) error { return m.node.WriteBackup(to, omitArchives) }
 
 func (m membership) RestoreFrom(
 	ctx context.Context, receive func(file io.Writer) (service.RestoreOptions, error),
 ) (service.BackupRestored, error) {
-	return restoreResult(m.node.RestoreFrom(ctx, func(file io.Writer) (cluster.RestoreOptions, error) {
+	r, err := m.node.RestoreFrom(ctx, func(file io.Writer) (cluster.RestoreOptions, error) {
 		options, err := receive(file)
 		return cluster.RestoreOptions(options), err
-	}))
-}
-
-func restoreResult(r cluster.Restored, err error) (service.BackupRestored, error) {
+	})
 	return service.BackupRestored{Revision: r.Manifest.Revision, Epoch: r.Manifest.Epoch, DomainHash: r.Manifest.DomainHash,
 		Verified: r.Verified, Missing: r.Missing}, err
 }

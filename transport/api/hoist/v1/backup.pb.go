@@ -22,7 +22,9 @@ const (
 )
 
 type BackupRequest struct {
-	state         protoimpl.MessageState `protogen:"open.v1"`
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The file has only the state, without the older audit events and versions. That is enough to compare it with another backup.
+	OmitArchives  bool `protobuf:"varint,1,opt,name=omit_archives,json=omitArchives,proto3" json:"omit_archives,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -55,6 +57,13 @@ func (x *BackupRequest) ProtoReflect() protoreflect.Message {
 // Deprecated: Use BackupRequest.ProtoReflect.Descriptor instead.
 func (*BackupRequest) Descriptor() ([]byte, []int) {
 	return file_hoist_v1_backup_proto_rawDescGZIP(), []int{0}
+}
+
+func (x *BackupRequest) GetOmitArchives() bool {
+	if x != nil {
+		return x.OmitArchives
+	}
+	return false
 }
 
 type BackupResponse struct {
@@ -278,8 +287,9 @@ var File_hoist_v1_backup_proto protoreflect.FileDescriptor
 
 const file_hoist_v1_backup_proto_rawDesc = "" +
 	"\n" +
-	"\x15hoist/v1/backup.proto\x12\bhoist.v1\x1a\x15hoist/v1/common.proto\"\x0f\n" +
-	"\rBackupRequest\"$\n" +
+	"\x15hoist/v1/backup.proto\x12\bhoist.v1\x1a\x15hoist/v1/common.proto\"4\n" +
+	"\rBackupRequest\x12#\n" +
+	"\romit_archives\x18\x01 \x01(\bR\fomitArchives\"$\n" +
 	"\x0eBackupResponse\x12\x12\n" +
 	"\x04part\x18\x01 \x01(\fR\x04part\"\xbd\x01\n" +
 	"\x14RestoreBackupRequest\x12\x12\n" +

@@ -41,7 +41,7 @@ If FILE is -, the backup goes to standard output and the messages to standard er
 		}
 		warnOfBypass(a, view)
 		defer a.Progress("downloading the backup")()
-		file, m, err := downloadCurrentBackup(ctx, view, cluster.CheckBackup)
+		file, m, err := downloadCurrentBackup(ctx, view, &hoistv1.BackupRequest{}, cluster.CheckBackup)
 		if err != nil {
 			return err
 		}
@@ -86,11 +86,11 @@ func backupTransferCommand(
 // downloadCurrentBackup fetches a backup and validates it with read. An HTTP load balancer chooses a server for each request, so a stale
 // backup is fetched again if a current server exists.
 func downloadCurrentBackup(
-	ctx context.Context, view remote.ClusterView, read func([]byte) (cluster.Manifest, error),
+	ctx context.Context, view remote.ClusterView, request *hoistv1.BackupRequest, read func([]byte) (cluster.Manifest, error),
 ) (file []byte, m cluster.Manifest, err error) {
 	const attempts = 8
 	for range attempts {
-		file, err = downloadBackup(ctx, view.Node)
+		file, err = downloadBackup(ctx, view.Node, request)
 		if err != nil {
 			return nil, m, err
 		}
@@ -107,10 +107,10 @@ func downloadCurrentBackup(
 }
 
 // downloadBackup fetches a backup from the first available server.
-func downloadBackup(ctx context.Context, n *remote.Node) ([]byte, error) {
+func downloadBackup(ctx context.Context, n *remote.Node, request *hoistv1.BackupRequest) ([]byte, error) {
 	var file bytes.Buffer
 	err := n.OnAnyServer(ctx, func(ctx context.Context) error {
-		stream, err := n.Backups.Backup(ctx, &hoistv1.BackupRequest{})
+		stream, err := n.Backups.Backup(ctx, request)
 		if err != nil {
 			return err
 		}

@@ -181,6 +181,7 @@ test("draft: a date schedules it, and the unkill dialog says which planned chang
   assert.match(scheduled, /^1 February 2040, 09:00 CET\s+Held\s+The default serves on/);
   await assertAccessible(page);
   await button(page.getByRole("dialog"), "Unkill").click();
+  await page.getByRole("dialog").waitFor({ state: "detached" });
   await page.getByRole("region", { name: "Timeline" }).getByText("Held", { exact: true }).nth(1).waitFor();
 
   await page.goto(`${hoist.url}/ui/?env=dev`);

@@ -32,6 +32,20 @@ const maxPooledBuffer = 64 << 10 // larger buffers are not pooled, so one huge f
 // Canonical returns the canonical JSON of the segment. Include and Exclude keep their order.
 func (s *Segment) Canonical() []byte { return appendSegment(nil, s, true) }
 
+// Canonical returns the canonical JSON of the result, as a flag has it.
+func (s *Serve) Canonical() []byte {
+	var w jsonWriter
+	w.serve("", s)
+	return w.b[len(`"":`):]
+}
+
+// CanonicalClauses returns the canonical JSON of a list of clauses, as a rule has it.
+func CanonicalClauses(clauses []Clause) []byte {
+	var w jsonWriter
+	w.clauses("", clauses)
+	return w.b[len(`"":`):]
+}
+
 // jsonWriter appends JSON to b. It inserts a comma before every item except the first one of an object or list.
 type jsonWriter struct{ b []byte }
 

@@ -17,9 +17,8 @@ type Difference struct {
 
 // FlagDifferences returns the parts that differ between two flags, sorted by path. It ignores bucket ranges.
 func FlagDifferences(before, after *evaluator.Flag) []Difference {
-	l := newLayout([]*evaluator.Flag{after, before})
 	// The list of variant keys follows from the variants, and its path would count as their ancestor.
-	return slices.DeleteFunc(differingParts(l.divide(before), l.divide(after)), func(d Difference) bool { return d.Path == pathVariants })
+	return slices.DeleteFunc(differingParts(dividePair(before, after)), func(d Difference) bool { return d.Path == pathVariants })
 }
 
 // SegmentDifferences is FlagDifferences for segments.

@@ -3,6 +3,7 @@ package merge
 import (
 	"cmp"
 	"fmt"
+	"reflect"
 	"slices"
 	"strconv"
 
@@ -52,8 +53,18 @@ func Flag(edit Edit[evaluator.Flag], writes []Write[evaluator.Flag]) (*evaluator
 
 // ChangedFlagPaths returns the paths of the parts that differ between two flags, in no particular order.
 func ChangedFlagPaths(base, edited *evaluator.Flag) []string {
-	l := newLayout([]*evaluator.Flag{edited, base})
-	return changedPaths(l.divide(base), l.divide(edited))
+	return changedPaths(dividePair(base, edited))
+}
+
+// dividePair divides two flags for a comparison. It omits the ordinary rules that are equal in both, which are usually all but one.
+func dividePair(before, after *evaluator.Flag) (old, now parts) {
+	l := newLayout([]*evaluator.Flag{after, before})
+	l.isOmitted = map[string]bool{}
+	for i := range after.Rules {
+		r := &after.Rules[i]
+		l.isOmitted[r.ID] = reflect.DeepEqual(r, findRule(before.Rules, r.ID))
+	}
+	return l.divide(before), l.divide(after)
 }
 
 // withDistinctRuleIDs returns the edit with another ID for each new rule whose ID a write has given to a rule with other conditions.
@@ -114,6 +125,7 @@ type layout struct {
 	isOrdinary  map[string]bool // by ID: in some version the rule is not a list of individual targets
 	isShared    map[string]bool // by ID: every version has the rule
 	isReshaped  map[string]bool // by ID: the conditions are one part
+	isOmitted   map[string]bool // by ID: divide leaves the rule out, if it is an ordinary one
 	values      *valueLayouts
 	isRevert    bool // see Edit.IsRevert
 	isFromFiles bool // see Edit.HasStableRuleIDs
@@ -148,7 +160,9 @@ func (l *layout) divide(f *evaluator.Flag) parts {
 	}
 	for _, r := range f.Rules {
 		if l.isOrdinary[r.ID] {
-			l.divideRule(all, r)
+			if !l.isOmitted[r.ID] {
+				l.divideRule(all, r)
+			}
 			continue
 		}
 		for _, v := range r.If[0].Values {
@@ -210,7 +224,7 @@ func (l *layout) servePart(s evaluator.Serve, base *evaluator.Serve, rule, label
 		}
 		split.Ranges, s.Split = nil, &split
 	}
-	p.value = string(jsonFields((&evaluator.Flag{Default: &s}).Canonical())[PathDefault])
+	p.value = string(s.Canonical())
 	return p
 }
 

@@ -139,11 +139,7 @@ func withSortedValues(clauses []evaluator.Clause) []evaluator.Clause {
 
 // conditionsJSON returns JSON that is equal for clauses that differ only in the order of their sets.
 func conditionsJSON(clauses []evaluator.Clause) string {
-	if len(clauses) == 0 {
-		return "[]"
-	}
-	rules := jsonFields((&evaluator.Segment{Rules: []evaluator.SegmentRule{{If: withSortedValues(clauses)}}}).Canonical())["rules"]
-	return string(jsonFields(rules[1 : len(rules)-1])["if"])
+	return string(evaluator.CanonicalClauses(withSortedValues(clauses)))
 }
 
 // shapeJSON is conditionsJSON without the values of the top-level "in" clauses.

@@ -24,11 +24,13 @@ type matcher struct {
 	byPrefix map[string][]string // keys by each of their prefixes that ends with a separator
 	bySuffix map[string][]string // keys by each of their suffixes that begins with a separator
 	folded   []byte              // a buffer
+	known    map[string][]string // the keys of recent names, because code repeats its names
 }
 
 // newMatcher returns a matcher for keys. Each alias is KEY=NAME, or a name that contains keyPlaceholder.
 func newMatcher(keys, aliases []string) (*matcher, error) {
 	m := &matcher{keys: map[string]bool{}, byName: map[string][]string{}, byPrefix: map[string][]string{}, bySuffix: map[string][]string{}}
+	m.known = map[string][]string{}
 	for _, key := range keys {
 		m.keys[key] = true
 		m.addName(key, key)
@@ -156,9 +158,25 @@ func (m *matcher) possible(w word, found func(key string, name []byte)) {
 }
 
 func (m *matcher) matchName(name []byte, found func(key string, name []byte)) {
+	const maxKnown = 1 << 16
+	keys, isKnown := m.known[string(name)]
+	if !isKnown {
+		if len(m.known) == maxKnown {
+			clear(m.known)
+		}
+		keys = m.keysOfName(name)
+		m.known[string(name)] = keys
+	}
+	for _, key := range keys {
+		found(key, name)
+	}
+}
+
+// keysOfName returns the keys that a name spells, with or without the words that accessors add.
+func (m *matcher) keysOfName(name []byte) (keys []string) {
 	m.folded = fold(m.folded[:0], name)
 	if len(m.byName[string(m.folded)]) == 0 && !bytes.ContainsAny(name, "-.") {
-		m.matchWordRuns(name, found)
+		keys = m.keysOfWordRuns(name)
 	}
 	for _, prefix := range namePrefixes {
 		if len(m.folded) <= len(prefix) || string(m.folded[:len(prefix)]) != prefix {
@@ -167,17 +185,16 @@ func (m *matcher) matchName(name []byte, found func(key string, name []byte)) {
 		rest := m.folded[len(prefix):]
 		for _, suffix := range nameSuffixes {
 			if end := len(rest) - len(suffix); end > 0 && string(rest[end:]) == suffix {
-				for _, key := range m.byName[string(rest[:end])] {
-					found(key, name)
-				}
+				keys = append(keys, m.byName[string(rest[:end])]...)
 			}
 		}
 	}
+	return keys
 }
 
-// matchWordRuns finds the keys that two or more consecutive words of an identifier spell, as in shouldShowDarkMode. The folded identifier
+// keysOfWordRuns finds the keys that two or more consecutive words of an identifier spell, as in shouldShowDarkMode. The folded identifier
 // must be in m.folded. Of the runs that begin at one word, only the longest counts.
-func (m *matcher) matchWordRuns(identifier []byte, found func(key string, name []byte)) {
+func (m *matcher) keysOfWordRuns(identifier []byte) (found []string) {
 	const maxWords = 16 // bounds the work for a long name
 	isUpper := func(i int) bool { return i < len(identifier) && 'A' <= identifier[i] && identifier[i] <= 'Z' }
 	isLower := func(i int) bool { return i < len(identifier) && 'a' <= identifier[i] && identifier[i] <= 'z' }
@@ -194,15 +211,13 @@ func (m *matcher) matchWordRuns(identifier []byte, found func(key string, name [
 	bounds = append(bounds, len(m.folded))
 	for first := range bounds {
 		for end := len(bounds) - 1; end >= first+2; end-- {
-			keys := m.byName[string(m.folded[bounds[first]:bounds[end]])]
-			for _, key := range keys {
-				found(key, identifier)
-			}
-			if len(keys) > 0 {
+			if keys := m.byName[string(m.folded[bounds[first]:bounds[end]])]; len(keys) > 0 {
+				found = append(found, keys...)
 				break
 			}
 		}
 	}
+	return found
 }
 
 func isSeparator(c byte) bool { return c == '-' || c == '.' || c == '_' }

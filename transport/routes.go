@@ -1,7 +1,6 @@
 package transport
 
 import (
-	"compress/gzip"
 	"context"
 	"io"
 	"net/http"
@@ -9,6 +8,7 @@ import (
 	"strings"
 
 	"connectrpc.com/connect"
+	"github.com/klauspost/compress/gzip"
 	"connectrpc.com/grpchealth"
 	"connectrpc.com/grpcreflect"
 

@@ -129,6 +129,19 @@ func describeDoubts(verdicts []cleanup.Verdict) (warnings []string) {
 	return append(warnings, slices.Sorted(maps.Keys(gaps))...)
 }
 
+// proposedItems returns the items of ChangedItems as their author wrote them, which needs no comparison with planned changes.
+func proposedItems(state *fsm.State, env *fsm.Environment, c *fsm.Change) (items []*hoistv1.ChangedItem) {
+	for _, item := range state.Items(env, c) {
+		items = append(items, ChangedItem(item))
+	}
+	for _, command := range netCommands(env, c) {
+		if command != nil {
+			items = append(items, DescribeProposal(env, c, command))
+		}
+	}
+	return items
+}
+
 // flagsOfOpenChanges returns, by flag key, the name of a change request or promotion that can still be applied and would change the flag
 // or a rollout, experiment, schedule or route of it, and the name of one that would refer to the flag.
 func flagsOfOpenChanges(state *fsm.State, env *fsm.Environment) (changedBy, neededBy map[string]string) {
@@ -141,7 +154,7 @@ func flagsOfOpenChanges(state *fsm.State, env *fsm.Environment) (changedBy, need
 		if c.Kind == fsm.ChangePromotion {
 			name = "promotion " + c.ID
 		}
-		for _, item := range ChangedItems(state, env, c) {
+		for _, item := range proposedItems(state, env, c) {
 			var references evaluator.References
 			switch fsm.ItemKind(item.GetKind()) {
 			case fsm.ItemFlag, fsm.ItemConfig:

@@ -46,6 +46,12 @@ const (
 //
 // It continues after an error, so that one run reports all of them. Objects with errors are excluded from the content.
 func Parse(sources ...Source) (fsm.Content, Findings) {
+	content, _, findings := ParseEach(sources...)
+	return content, findings
+}
+
+// ParseEach is Parse, and also returns the part of the content that each source defines.
+func ParseEach(sources ...Source) (all fsm.Content, bySource []fsm.Content, findings Findings) {
 	p := readSources(sources, false)
 	p.checkCycles()
 	p.warnUnusedSegments()
@@ -54,14 +60,21 @@ func Parse(sources ...Source) (fsm.Content, Findings) {
 		files[s.Name] = i
 	}
 	p.findings.sort(files)
-	return p.content, p.findings
+	return p.content, p.bySource, p.findings
 }
 
 // readSources decodes every source. Checks across sources, such as for cycles, are left to the caller.
 func readSources(sources []Source, nodes bool) *parser {
 	p := &parser{keepNodes: nodes, seen: map[string]int{}}
 	for _, s := range sources {
+		earlier := p.content
 		p.parseSource(s)
+		p.bySource = append(p.bySource, fsm.Content{
+			Flags:     slices.Clone(p.content.Flags[len(earlier.Flags):]),
+			Segments:  slices.Clone(p.content.Segments[len(earlier.Segments):]),
+			Schedules: slices.Clone(p.content.Schedules[len(earlier.Schedules):]),
+			Templates: slices.Clone(p.content.Templates[len(earlier.Templates):]),
+		})
 	}
 	return p
 }
@@ -72,6 +85,7 @@ type parser struct {
 	file        string // name of the current source
 	aliasBudget int    // remaining alias expansion budget of the file
 	content     fsm.Content
+	bySource    []fsm.Content
 	findings    Findings
 	seen        map[string]int // index in objects, by kind and case-folded key
 	objects     []parsedObject // the accepted objects and their locations

@@ -10,7 +10,6 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/hoistflags/hoist/internal/manifest"
 	hoistv1 "github.com/hoistflags/hoist/transport/api/hoist/v1"
 )
 
@@ -23,7 +22,16 @@ var markPattern = regexp.MustCompile(`(?m)^` + markPrefix +
 	`([^/\s]+)/(\S+) at revision (\d+) of cluster ([^\s,]+)(, without new keys)?(?:, except ([^\r\n]+))?\r?(?:\n|\z)`)
 
 // WithoutMark returns a file without the mark of an earlier export.
-func WithoutMark(file []byte) []byte { return markPattern.ReplaceAll(file, nil) }
+func WithoutMark(file []byte) []byte {
+	at := firstMarkLine(file)
+	return slices.Concat(file[:at], markPattern.ReplaceAll(file[at:], nil))
+}
+
+// firstMarkLine returns the offset of the first line that can be a mark. markPattern is too slow to search a whole file.
+func firstMarkLine(file []byte) int {
+	before, _, _ := bytes.Cut(file, []byte(markPrefix))
+	return bytes.LastIndexByte(before, '\n') + 1
+}
 
 // WithMark returns a file that ends with the mark of an export. except has the nodes of the items that the export has not written. JSON has
 // no comments, so it gets no mark.
@@ -52,17 +60,14 @@ func WithMark(file []byte, mark *hoistv1.ExportMark, except []string) []byte {
 // Manifest returns the content of the files with the marks of their exports.
 func (l *Loaded) Manifest() *hoistv1.Manifest {
 	m := Manifest(l.Content)
-	for _, source := range l.sources {
-		if !bytes.Contains(source.Data, []byte(markPrefix)) {
-			continue
-		}
-		found := markPattern.FindAllSubmatch(source.Data, 2)
+	for i, source := range l.sources {
+		found := markPattern.FindAllSubmatch(source.Data[firstMarkLine(source.Data):], 2)
 		if len(found) != 1 { // exports that were joined do not show which item is from which
 			continue
 		}
 		content := l.Content
 		if len(l.sources) > 1 {
-			content, _ = manifest.Parse(source)
+			content = l.BySource[i]
 		}
 		revision, _ := strconv.ParseUint(string(found[0][3]), 10, 64)
 		mark := &hoistv1.ExportMark{Tenant: string(found[0][1]), Environment: string(found[0][2]), Revision: revision,

@@ -68,6 +68,7 @@ func (s *Source) AddFileFlags(c *cobra.Command) {
 // Loaded is the content of flag files, with the findings about it.
 type Loaded struct {
 	Content  fsm.Content
+	BySource []fsm.Content // what each source of hoist's own format defines
 	Findings manifest.Findings
 	skipped  []string          // objects, or whole files, that have errors and are not in Content
 	Summary  string            // human-readable counts of the objects
@@ -232,7 +233,7 @@ func ParseSources(sources ...manifest.Source) *Loaded {
 	l := &Loaded{sources: sources, locate: func(kind model.ObjectKind, key, field string) manifest.Finding {
 		return manifest.FindingAt(kind, key, field, sources...)
 	}}
-	l.Content, l.Findings = manifest.Parse(sources...)
+	l.Content, l.BySource, l.Findings = manifest.ParseEach(sources...)
 	l.checkTemplates()
 	for _, f := range l.Findings {
 		if f.Severity == manifest.SeverityError {

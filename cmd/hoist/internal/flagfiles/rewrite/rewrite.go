@@ -23,15 +23,14 @@ import (
 )
 
 // Files returns the files that must change for sources to define exactly target, with their new data. Items that no source defines go into
-// the file called defaultName, which need not exist. The sources must parse without errors.
-func Files(sources []manifest.Source, target fsm.Content, defaultName string) ([]manifest.Source, error) {
+// the file called defaultName, which need not exist. contents has what each source defines, without errors.
+func Files(sources []manifest.Source, contents []fsm.Content, target fsm.Content, defaultName string) ([]manifest.Source, error) {
 	wanted := map[string]item{}
 	for _, it := range itemsOf(target) {
 		wanted[it.name] = it
 	}
 	defined, added := make([][]item, len(sources)), maps.Clone(wanted)
-	for i, source := range sources {
-		content, _ := manifest.Parse(source)
+	for i, content := range contents {
 		defined[i] = itemsOf(content)
 		for _, it := range defined[i] {
 			delete(added, it.name)

@@ -70,7 +70,9 @@ func stored(t *testing.T, texts ...string) (content fsm.Content) {
 
 // rewriteFile returns the text of a file after it was updated to target, or "" if it is untouched.
 func rewriteFile(name, text string, target fsm.Content) (string, error) {
-	changed, err := Files([]manifest.Source{{Name: name, Data: []byte(text)}}, target, name)
+	sources := []manifest.Source{{Name: name, Data: []byte(text)}}
+	_, contents, _ := manifest.ParseEach(sources...)
+	changed, err := Files(sources, contents, target, name)
 	if len(changed) == 0 {
 		return "", err
 	}
@@ -185,7 +187,8 @@ templates:
 func TestFiles_AddsNewItemsToDefaultFile(t *testing.T) {
 	const text = "segments: [{key: a}]"
 	sources := []manifest.Source{{Name: "team.yaml", Data: []byte(text)}}
-	changed, err := Files(sources, stored(t, "segments: [{key: a}, {key: b}]"), "flags.yaml")
+	_, contents, _ := manifest.ParseEach(sources...)
+	changed, err := Files(sources, contents, stored(t, "segments: [{key: a}, {key: b}]"), "flags.yaml")
 	require.NoError(t, err)
 	require.Equal(t, []manifest.Source{{Name: "flags.yaml", Data: []byte("segments:\n  - key: b\n")}}, changed)
 }

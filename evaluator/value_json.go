@@ -1,7 +1,9 @@
 package evaluator
 
 import (
+	"bytes"
 	"math"
+	"slices"
 	"strconv"
 	"unicode/utf8"
 
@@ -147,6 +149,24 @@ func appendEscape(dst []byte, c byte) []byte {
 		return append(dst, '\\', 'r')
 	}
 	return append(dst, '\\', 'u', '0', '0', hexDigits[c>>4], hexDigits[c&15])
+}
+
+// SortedValues returns a copy of values in the order of their JSON.
+func SortedValues(values []Value) []Value {
+	var text []byte
+	type span struct{ index, start, end int }
+	spans := make([]span, len(values))
+	for i, v := range values {
+		start := len(text)
+		text = v.AppendJSON(text)
+		spans[i] = span{i, start, len(text)}
+	}
+	slices.SortFunc(spans, func(a, b span) int { return bytes.Compare(text[a.start:a.end], text[b.start:b.end]) })
+	sorted := slices.Clone(values)
+	for i, s := range spans {
+		sorted[i] = values[s.index]
+	}
+	return sorted
 }
 
 // MarshalJSON returns the canonical JSON of v.

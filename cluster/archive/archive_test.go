@@ -63,6 +63,8 @@ func TestFind_MatchesLinearScan_Long(t *testing.T) {
 		"pattern with star":  {Tenant: "default", KeyPattern: "*-7"},
 		"time":               {Tenant: "default", From: 16_000 * 60_000, Until: 17_000 * 60_000},
 		"several together":   {Tenant: "default", KeyPattern: "flag-?", User: "user-0", Verb: "flag.put", From: 60_000},
+		"older revisions":    {Tenant: "default", Target: "flag/flag-3", Below: all[20_003].Index},
+		"first revision":     {Tenant: "default", Below: all[1].Index},
 		"other environment":  {Tenant: "default", Environment: "production"},
 		"unknown flag":       {Tenant: "default", Target: "flag/none"},
 		"only a part of one": {Tenant: "default", Target: "flag/flag"},

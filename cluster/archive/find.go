@@ -6,6 +6,7 @@ import (
 	"errors"
 	"math/bits"
 	"slices"
+	"sort"
 	"strings"
 
 	"github.com/hoistflags/hoist/fsm/model"
@@ -145,8 +146,11 @@ func (a *Archive) findInSegment(
 	if err != nil {
 		return nil, err
 	}
-	for event := set.highestBelow(int(min(before-s.first, uint64(s.count)))); event >= 0 &&
-		len(out) < limit; event = set.highestBelow(event) {
+	end := int(min(before-s.first, uint64(s.count)))
+	if want.Below > 0 {
+		end = r.firstFromRevision(set, end, want.Below)
+	}
+	for event := set.highestBelow(end); event >= 0 && len(out) < limit; event = set.highestBelow(event) {
 		w, _, err := r.read(event)
 		if err != nil {
 			return nil, err
@@ -159,6 +163,23 @@ func (a *Archive) findInSegment(
 		}
 	}
 	return out, nil
+}
+
+// firstFromRevision returns the first event of a set that has at least the given revision, or end if none before end has. An unreadable
+// event counts as older, so that the caller gets its error only if it needs that event.
+func (r *segmentReader) firstFromRevision(set eventSet, end int, revision uint64) int {
+	isReached := func(position int) bool {
+		event := set.highestBelow(position + 1)
+		if event < 0 {
+			return false
+		}
+		w, _, err := r.read(event)
+		return err == nil && w.Index >= revision
+	}
+	if !isReached(end - 1) {
+		return end
+	}
+	return sort.Search(end, isReached)
 }
 
 // findCandidates returns the events that contain every indexed term of the filter. It begins with the terms that few events have, because

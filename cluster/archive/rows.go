@@ -92,6 +92,7 @@ func (r *segmentReader) read(event int) (w model.Written, size int64, err error)
 		err = fmt.Errorf("found event %d at its offset", w.Seq)
 	}
 	if err != nil {
+		r.next = -1 // the position in the file is unknown
 		return w, 0, wrapEventError(r.segment.path, seq, err)
 	}
 	r.next = event + 1

@@ -101,9 +101,7 @@ func (b *Builder) fact(name string) Diagram {
 // clauseName identifies a clause. The order of the values of an in clause does not matter.
 func (t *Translator) clauseName(c evaluator.Clause) string {
 	if c.Operator == evaluator.OpIn && len(c.Values) > 1 {
-		c.Values = slices.SortedFunc(slices.Values(c.Values), func(a, b evaluator.Value) int {
-			return slices.Compare(a.AppendJSON(nil), b.AppendJSON(nil))
-		})
+		c.Values = evaluator.SortedValues(c.Values)
 	}
 	text, err := json.Marshal(c)
 	t.HasFailed = t.HasFailed || err != nil

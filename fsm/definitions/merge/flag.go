@@ -171,7 +171,7 @@ func (l *layout) divide(f *evaluator.Flag) parts {
 			}
 		}
 		if old := findRule(l.base.Rules, r.ID); old != nil && old.If[0].Coerce != r.If[0].Coerce &&
-			slices.EqualFunc(sortedValues(old.If[0].Values), sortedValues(r.If[0].Values), evaluator.Value.Equal) {
+			slices.EqualFunc(evaluator.SortedValues(old.If[0].Values), evaluator.SortedValues(r.If[0].Values), evaluator.Value.Equal) {
 			all[coercePath(r.Then.Variant)] = part{value: strconv.FormatBool(r.If[0].Coerce), label: fmt.Sprintf("rule %q", r.ID)}
 		}
 	}

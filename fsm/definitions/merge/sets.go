@@ -1,7 +1,6 @@
 package merge
 
 import (
-	"bytes"
 	"fmt"
 	"slices"
 
@@ -65,7 +64,7 @@ func clausesInStoredOrder(clauses, stored []evaluator.Clause) []evaluator.Clause
 		c.Clauses = clausesInStoredOrder(c.Clauses, old.Clauses)
 		if c.Operator == evaluator.OpIn && len(c.Values) == len(old.Values) &&
 			!slices.EqualFunc(c.Values, old.Values, evaluator.Value.Equal) &&
-			slices.EqualFunc(sortedValues(c.Values), sortedValues(old.Values), evaluator.Value.Equal) {
+			slices.EqualFunc(evaluator.SortedValues(c.Values), evaluator.SortedValues(old.Values), evaluator.Value.Equal) {
 			c.Values = slices.Clone(old.Values)
 		}
 	}
@@ -118,20 +117,12 @@ func mergeValues(c comparison, rule, name string, own, stored []evaluator.Clause
 
 func sortedKeys(keys []string) []string { return slices.Compact(slices.Sorted(slices.Values(keys))) }
 
-func sortedValues(values []evaluator.Value) []evaluator.Value {
-	var a, b []byte
-	return slices.SortedFunc(slices.Values(values), func(x, y evaluator.Value) int {
-		a, b = x.AppendJSON(a[:0]), y.AppendJSON(b[:0])
-		return bytes.Compare(a, b)
-	})
-}
-
 func withSortedValues(clauses []evaluator.Clause) []evaluator.Clause {
 	sorted := slices.Clone(clauses)
 	for i, c := range clauses {
 		sorted[i].Clauses = withSortedValues(c.Clauses)
 		if c.Operator == evaluator.OpIn {
-			sorted[i].Values = sortedValues(c.Values)
+			sorted[i].Values = evaluator.SortedValues(c.Values)
 		}
 	}
 	return sorted

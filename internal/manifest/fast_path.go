@@ -141,7 +141,7 @@ func (it *listItem) readPlain(reader *jsonReader) bool {
 
 // readNodes parses this item alone with the YAML library.
 func (it *listItem) readNodes() bool {
-	if _, fits := memoryForNodes(it.text); !fits {
+	if checkMemoryForNodes(it.text) != nil {
 		return false
 	}
 	var document yaml.Node

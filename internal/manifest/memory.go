@@ -2,6 +2,7 @@ package manifest
 
 import (
 	"bytes"
+	"fmt"
 	"runtime/debug"
 )
 
@@ -12,19 +13,20 @@ const (
 	jsonNodeBytes = 600
 )
 
-// memoryForNodes estimates the bytes of memory in which the YAML library parses a text, and reports whether the process has them.
-func memoryForNodes(text []byte) (need int64, fits bool) {
-	need = int64(bytes.Count(text, []byte{','}) + bytes.Count(text, []byte{'\n'}))
+// checkMemoryForNodes returns an error if the YAML library probably needs more memory for a text than the process has.
+func checkMemoryForNodes(text []byte) error {
+	need := int64(bytes.Count(text, []byte{','}) + bytes.Count(text, []byte{'\n'}))
 	if isJSONSyntax(text) {
 		need *= jsonNodeBytes
 	} else {
 		need *= yamlNodeBytes
 	}
-	return need, need <= memoryLimit()
+	if limit := debug.SetMemoryLimit(-1); need > limit {
+		return fmt.Errorf("reading the file needs about %d MiB of memory, and the limit is %d MiB; "+
+			"raise the memory limit, or set long lists of keys with hoist segment set --keys-from", need>>20, limit>>20)
+	}
+	return nil
 }
-
-// memoryLimit returns Go's memory limit in bytes.
-func memoryLimit() int64 { return debug.SetMemoryLimit(-1) }
 
 func isJSONSyntax(text []byte) bool {
 	return bytes.HasPrefix(bytes.TrimLeft(text, " \r\n"), []byte("{"))

@@ -28,3 +28,11 @@ func TestParse_NamesTheLimitThatALargeFileExceeds(t *testing.T) {
 		require.Equal(t, c.rule, findings[0].Rule, name)
 	}
 }
+
+func TestValue_RejectsADocumentThatExceedsTheMemoryLimit(t *testing.T) {
+	defer debug.SetMemoryLimit(debug.SetMemoryLimit(128 << 20))
+	_, err := manifest.Value([]byte("a: [" + strings.Repeat("1, ", 20_000) + "1]"))
+	require.NoError(t, err)
+	_, err = manifest.Value([]byte("a: [" + strings.Repeat("1, ", 500_000) + "1]"))
+	require.ErrorContains(t, err, "the limit is 128 MiB")
+}

@@ -119,9 +119,8 @@ func (p *parser) parseSource(s Source) {
 	if !p.keepNodes && p.parseFastPath(s.Data) {
 		return
 	}
-	if need, fits := memoryForNodes(s.Data); !fits {
-		p.addError(position{}, "", "", "yaml.memory", "reading the file needs about %d MiB of memory, and the limit is %d MiB; "+
-			"raise the memory limit, or set long lists of keys with hoist segment set --keys-from", need>>20, memoryLimit()>>20)
+	if err := checkMemoryForNodes(s.Data); err != nil {
+		p.addError(position{}, "", "", "yaml.memory", "%v", err)
 		return
 	}
 	data := jsonAsYAML(s.Data)

@@ -40,6 +40,9 @@ func Value(data []byte) (any, error) { return ValueFor(data, nil) }
 // into a string keeps its spelling (True, 1.10, 007), and one that is decoded into a bool may be yes, no, on or off.
 // With a nil schema, it equals Value.
 func ValueFor(data []byte, schema reflect.Type) (any, error) {
+	if err := checkMemoryForNodes(data); err != nil {
+		return nil, &SyntaxError{Message: err.Error()}
+	}
 	var root yaml.Node
 	var value any
 	data = jsonAsYAML(data)

@@ -2,6 +2,8 @@ package cli
 
 import (
 	"fmt"
+	"os"
+	"strings"
 	"testing"
 	"unicode/utf16"
 
@@ -28,4 +30,27 @@ func TestInputFiles_AreDecodedLikeFlagFiles(t *testing.T) {
 		windows = append(windows, byte(u), byte(u>>8))
 	}
 	require.Contains(t, mustRun(t, "rollout", "start", "--dry-run", "-f", writeTempFile(t, "windows.yaml", string(windows))), "dry run")
+}
+
+func TestInputFiles_NameTheLimitThatTheyExceed(t *testing.T) {
+	t.Parallel()
+	startDevServer(t)
+	mustRun(t, "flag", "create", "f", "--default", "off", "--enabled")
+	context := func(bytes int) string { return writeTempFile(t, "context.json", `{"a": "`+strings.Repeat("x", bytes)+`"}`) }
+	mustRun(t, "eval", "f", "--context-file", context(60<<10))
+	for _, bytes := range []int{300 << 10, 2 << 20} {
+		mustFail(t, failure.ExitFailed, "a context can have 64 KiB", "eval", "f", "--context-file", context(bytes))
+	}
+
+	huge := writeTempFile(t, "huge.yaml", "")
+	require.NoError(t, os.Truncate(huge, 65<<20))
+	mustFail(t, failure.ExitFailed, "has more than 64 MiB", "flag", "create", "g", "-f", huge)
+
+	large := "flags:\n- key: large\n  type: string\n  default: v0\n  off: v0\n  variants:\n"
+	for i := range 20 {
+		large += fmt.Sprintf("    v%d: %s%d\n", i, strings.Repeat("x", 60_000), i)
+	}
+	mustRun(t, "apply", writeTempFile(t, "large.yaml", large))
+	mustFail(t, failure.ExitFailed, "hoist export and hoist apply", "flag", "set", "large", "--description", "x")
+	mustRun(t, "flag", "kill", "large", "--reason", "incident")
 }

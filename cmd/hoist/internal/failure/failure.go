@@ -182,6 +182,10 @@ func (e *Error) applyConnectCode(err *connect.Error) {
 		e.Code, e.Try = ExitTimeout, "a longer --timeout, or hoist health"
 	case connect.CodeUnavailable:
 		e.Code, e.Try = ExitUnavailable, "hoist health, another --addr, or start a server with: hoist dev"
+	case connect.CodeResourceExhausted:
+		if strings.HasPrefix(err.Message(), "message size") { // the Connect library rejects it, without a code of hoist
+			e.Try = "a smaller request; a context can have 64 KiB, and a flag of over 1 MiB is edited with hoist export and hoist apply"
+		}
 	case connect.CodeCanceled:
 		e.Message = "interrupted"
 	}

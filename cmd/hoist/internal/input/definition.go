@@ -11,6 +11,7 @@ import (
 	"github.com/spf13/cobra"
 	"google.golang.org/protobuf/encoding/protojson"
 	"google.golang.org/protobuf/proto"
+	"google.golang.org/protobuf/types/known/structpb"
 
 	"github.com/hoistflags/hoist/cmd/hoist/internal/failure"
 	"github.com/hoistflags/hoist/evaluator"
@@ -21,12 +22,29 @@ import (
 
 // ReadFile returns the content of a file option. The path "-" means standard input.
 func ReadFile(cmd *cobra.Command, path string) ([]byte, error) {
-	if path == "-" {
-		return io.ReadAll(cmd.InOrStdin())
+	return readLimited(cmd, path, manifest.MaxFile, "a smaller file")
+}
+
+// maxContextFile leaves room for the indentation and the comments of the largest context.
+const maxContextFile = 1 << 20
+
+// readLimited is ReadFile for a file of at most limit bytes. remedy is the next step for a larger one.
+func readLimited(cmd *cobra.Command, path string, limit int64, remedy string) ([]byte, error) {
+	in := cmd.InOrStdin()
+	if path != "-" {
+		file, err := os.Open(path)
+		if err != nil {
+			return nil, failure.New("another -f", "%v", err)
+		}
+		defer file.Close() //nolint:errcheck // read only
+		in = file
 	}
-	data, err := os.ReadFile(path)
+	data, err := io.ReadAll(io.LimitReader(in, limit+1))
 	if err != nil {
 		return nil, failure.New("another -f", "%v", err)
+	}
+	if int64(len(data)) > limit {
+		return nil, failure.New(remedy, "%s has more than %d MiB", path, limit>>20)
 	}
 	return data, nil
 }
@@ -34,7 +52,12 @@ func ReadFile(cmd *cobra.Command, path string) ([]byte, error) {
 // ReadDefinition decodes one object from YAML or JSON. Unknown fields are errors.
 // It returns the top-level fields that the file has.
 func ReadDefinition(cmd *cobra.Command, path string, into proto.Message) (named map[string]bool, err error) {
-	data, err := ReadFile(cmd, path)
+	var data []byte
+	if _, isContext := into.(*structpb.Struct); isContext {
+		data, err = readLimited(cmd, path, maxContextFile, "a smaller file; a context can have 64 KiB")
+	} else {
+		data, err = ReadFile(cmd, path)
+	}
 	if err != nil {
 		return nil, err
 	}

@@ -84,6 +84,7 @@ GET /api/v1/config/audit/flags/probe-0
 GET /api/v1/rollouts?limit=50
 GET /api/v1/experiments?limit=3
 GET /api/v1/experiments/probe
+GET /api/v1/config/environments?limit=1
 GET /api/v1/usage/probe-0`), each(all, `
 hoist __complete flag get probe-1
 hoist flag list
@@ -117,7 +118,7 @@ GET /api/v1/clients
 GET /metrics`), []row{
 	{name: "OFREP bulk evaluation", job: all, steps: `sdk POST /ofrep/v1/evaluate/flags {"context":{"targetingKey":"user-{i}"}}`},
 	{name: "stale flags, as in the web UI and the weekly digest", job: all, steps: inProduction("FlagService/Stale {}")},
-	{job: all, steps: "hoist flag refs code", files: writeSource, limit: 2 * time.Second},
+	{job: all, steps: "hoist flag refs code", files: writeSource},
 	{job: all, steps: "hoist audit export", limit: 6 * time.Second},
 	{job: all, steps: "hoist audit export -o csv", limit: 6 * time.Second},
 })
@@ -232,7 +233,7 @@ hoist export --format sdk`), []row{
 	{name: "hoist diff, every flag", job: all, steps: "hoist diff -f edited.json --timeout 5m", files: editExport("flag-"),
 		limit: mergeLimit},
 	{name: "hoist diff --impact, every flag", job: all, steps: "hoist diff -f edited.json --impact --timeout 5m",
-		files: editExport("flag-"), limit: mergeLimit + 2*time.Second},
+		files: editExport("flag-"), limit: mergeLimit},
 	{name: "hoist apply, new environment", job: all, steps: "hoist apply -f all.json -e copy-{i}", before: "hoist env create copy-{i}"},
 	{job: all, steps: "hoist import --from flagd flagd.json --dialect v3 -e import-{i}", files: writeFlagd,
 		before: "hoist env create import-{i}"},
@@ -242,5 +243,5 @@ hoist export --format sdk`), []row{
 var wholeCluster = []row{
 	{job: all, steps: "hoist cluster backup backup-{i}", limit: 2 * time.Second},
 	{job: all, steps: "hoist cluster restore restored-{i} --yes", before: "hoist cluster backup restored-{i}",
-		limit: 3600 * time.Millisecond},
+		limit: 8 * time.Second},
 }

@@ -20,8 +20,9 @@ import (
 const (
 	// maxListed limits each list of a report.
 	maxListed = 200
-	// compareTime limits the evaluation time. A report on many flags or expensive rules covers fewer users, and says so.
-	compareTime = 2 * time.Second
+	// A report on many flags or expensive rules covers fewer users, and says so.
+	maxComparisons = 1_000_000 // of one flag for one user
+	compareTime    = 2 * time.Second
 )
 
 // Comparison selects the results to compare.
@@ -113,6 +114,11 @@ func (c Comparison) Run(ctx context.Context, sample Sample) (*hoistv1.PreviewRes
 	for _, recent := range sample.Contexts {
 		if err := ctx.Err(); err != nil {
 			return nil, err
+		}
+		if int(out.GetPeople())*len(c.Flags) >= maxComparisons {
+			out.Gaps = append(out.Gaps, fmt.Sprintf("only %d of %d contexts were compared, because %d flags are affected",
+				out.GetPeople(), len(sample.Contexts), len(c.Flags)))
+			break
 		}
 		if time.Since(begun) >= compareTime {
 			out.Gaps = append(out.Gaps,

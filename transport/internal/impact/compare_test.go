@@ -68,3 +68,21 @@ func TestLargest_OmitsNewFlagsFirst(t *testing.T) {
 	require.Len(t, keys, maxListed)
 	require.Equal(t, []int{6, 0}, keys[maxListed-2:])
 }
+
+func TestComparison_UsesFewerContextsForManyFlags(t *testing.T) {
+	var sample Sample
+	for i := range 100 {
+		sample.Contexts = append(sample.Contexts, source.RecentContext{JSON: fmt.Appendf(nil, `{"targetingKey":"%d"}`, i)})
+	}
+	empty := evaluator.EmptySnapshot("e")
+	for flags, gaps := range map[int][]string{
+		10_000: nil,
+		20_000: {"only 50 of 100 contexts were compared, because 20000 flags are affected"},
+	} {
+		synctest.Test(t, func(t *testing.T) { // its clock stands still, so the time limit does not apply
+			got, err := Comparison{Before: empty, After: empty, Flags: make([]string, flags)}.Run(t.Context(), sample)
+			require.NoError(t, err)
+			require.Equal(t, gaps, got.GetGaps())
+		})
+	}
+}

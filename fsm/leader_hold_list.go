@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/hoistflags/hoist/evaluator/pmap"
 	"github.com/hoistflags/hoist/fsm/model"
 )
 
@@ -21,11 +22,14 @@ type HeldPlan struct {
 
 // HeldPlans returns the held plans of an environment, in the order of their times.
 func (s *State) HeldPlans(e *Environment) (plans []HeldPlan) {
-	for _, x := range slices.Concat(e.schedules(true), e.schedules(false)) {
-		if hold := ScheduleHold(x); hold != nil {
-			plans = append(plans, HeldPlan{Kind: "schedule", ID: x.Schedule.PublicID(), Flags: []string{x.Flag}, Hold: hold})
+	pmap.All(e.overrides, func(flag string, overrides []model.Override, _ uint64) bool {
+		for _, x := range overrides {
+			if x.Schedule != nil && ScheduleHold(x) != nil {
+				plans = append(plans, HeldPlan{Kind: "schedule", ID: x.Schedule.PublicID(), Flags: []string{flag}, Hold: ScheduleHold(x)})
+			}
 		}
-	}
+		return true
+	})
 	for _, c := range registryGetAll(&e.changes, e.changes.openIDs) {
 		if c.Hold.AwaitsResume() {
 			kind := ifElse(c.Kind == ChangePromotion, "promotion", "request")

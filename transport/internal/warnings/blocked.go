@@ -116,7 +116,10 @@ func (w *Write) reachedChanges(env *fsm.Environment, scheduled []*fsm.Change) []
 	}
 	var reached map[string]bool
 	if env.Key() == w.Target.Environment {
-		reached = effect.ReachedRequests(w.After, env.EffectAt(w.Receipt.GetRevision()))
+		if w.reachedRequests == nil {
+			w.reachedRequests = effect.ReachedRequests(w.After, env.EffectAt(w.Receipt.GetRevision()))
+		}
+		reached = w.reachedRequests
 	}
 	return slices.DeleteFunc(scheduled, func(c *fsm.Change) bool { return !reached[c.ID] && !w.After.Stale(env, c) })
 }

@@ -40,7 +40,8 @@ type Write struct {
 	TimeOffset     string               // describes a wrong cluster time if the write schedules work
 	Preview        changereview.Preview // of the change request that the write leaves pending; computed on first use
 
-	itemEffect *fsm.WriteEffect // the cache of ItemEffect
+	itemEffect      *fsm.WriteEffect // the cache of ItemEffect
+	reachedRequests map[string]bool  // the cache of reachedChanges, by ID
 
 	// Set by PredictHolds.
 	simulatedRevision uint64 // of a dry run

@@ -116,7 +116,7 @@ func startOnce(hoist, file string) (took time.Duration, peakMB float64, err erro
 	if err := errors.Join(readErr, statusErr, stdin.Close(), dev.Wait()); err != nil {
 		return 0, 0, fmt.Errorf("hoist dev: %w\n%s", err, &stderr)
 	}
-	if !strings.Contains(stderr.String(), fmt.Sprintf(" %d flags ", startFlags)) {
+	if !strings.Contains(strings.ReplaceAll(stderr.String(), ",", ""), fmt.Sprintf(" %d flags ", startFlags)) {
 		return 0, 0, fmt.Errorf("hoist dev did not load the flags:\n%s", &stderr)
 	}
 	found := peakMemory.FindSubmatch(status)

@@ -110,7 +110,7 @@ func (c Comparison) Run(ctx context.Context, sample Sample) (*hoistv1.PreviewRes
 	if len(visible) == 0 && len(c.Flags) > 0 {
 		sample.Contexts = slices.DeleteFunc(slices.Clone(sample.Contexts), func(r source.RecentContext) bool { return r.ClientToken })
 	}
-	begun := time.Now()
+	begun, batch := time.Now(), make([]comparedUser, 0, batchSize)
 	for _, recent := range sample.Contexts {
 		if err := ctx.Err(); err != nil {
 			return nil, err
@@ -138,25 +138,14 @@ func (c Comparison) Run(ctx context.Context, sample Sample) (*hoistv1.PreviewRes
 		if c.countLater(&user, readable, laterFlags) {
 			*out.ChangedLater++
 		}
-		counted := false
-		for _, key := range readable {
-			was, is := c.Before.Evaluate(key, &user), c.After.Evaluate(key, &user)
-			if sameResult(was, is) {
-				continue
-			}
-			groups[group{key, was.RuleID, is.RuleID, reasonOf(&is), was.Variant, is.Variant}]++
-			flags[key]++
-			if counted {
-				continue
-			}
-			if counted = true; !isDeferred {
-				out.Changed++
-			}
-			if c.Examples && len(out.GetExamples()) < maxListed {
-				out.Examples = append(out.Examples, &hoistv1.PreviewedPerson{Key: user.TargetingKey,
-					Before: wire.EncodeResult(key, nil, was), After: wire.EncodeResult(key, nil, is)})
-			}
+		if batch = append(batch, comparedUser{context: &user, isClient: recent.ClientToken}); len(batch) == batchSize {
+			c.countChanges(batch, groups, out)
+			batch = batch[:0]
 		}
+	}
+	c.countChanges(batch, groups, out)
+	for g, people := range groups {
+		flags[g.flag] += people
 	}
 	sortKey := func(g group) []string { return []string{g.flag, g.rule, g.before, g.after, g.beforeRule, g.reason} }
 	isNew := func(key string) bool { return c.changeOf(key) == "added" }
@@ -182,6 +171,51 @@ func (c Comparison) Run(ctx context.Context, sample Sample) (*hoistv1.PreviewRes
 		)
 	}
 	return out, nil
+}
+
+// batchSize is the number of users for whom a flag is evaluated in a row, while its definition is in the processor's cache.
+const batchSize = 64
+
+// comparedUser is one context of a comparison.
+type comparedUser struct {
+	context  *evaluator.Context
+	isClient bool // it came with a client token
+
+	changedFlag string // the first flag whose result differs, or ""
+	was, is     evaluator.Result
+}
+
+// countChanges adds the users whose results differ now to groups, and to the count and the examples of out.
+func (c Comparison) countChanges(users []comparedUser, groups map[group]uint32, out *hoistv1.PreviewResponse) {
+	for _, key := range c.Flags {
+		isVisible := c.isClientVisible(key)
+		for i := range users {
+			user := &users[i]
+			if user.isClient && !isVisible {
+				continue
+			}
+			was, is := c.Before.Evaluate(key, user.context), c.After.Evaluate(key, user.context)
+			if sameResult(was, is) {
+				continue
+			}
+			groups[group{key, was.RuleID, is.RuleID, reasonOf(&is), was.Variant, is.Variant}]++
+			if user.changedFlag == "" {
+				user.changedFlag, user.was, user.is = key, was, is
+			}
+		}
+	}
+	for _, user := range users {
+		if user.changedFlag == "" {
+			continue
+		}
+		if c.Effect == nil || !c.Effect.IsDeferred {
+			out.Changed++
+		}
+		if c.Examples && len(out.GetExamples()) < maxListed {
+			out.Examples = append(out.Examples, &hoistv1.PreviewedPerson{Key: user.context.TargetingKey,
+				Before: wire.EncodeResult(user.changedFlag, nil, user.was), After: wire.EncodeResult(user.changedFlag, nil, user.is)})
+		}
+	}
 }
 
 // isClientVisible reports whether a client token can read a flag before or after the write.

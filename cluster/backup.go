@@ -55,7 +55,9 @@ func (n *Node) Backup() (manifest Manifest, file []byte, err error) {
 // WithBackup calls use with this node's state and archives as one file, which is valid until use returns. It needs no leader: the file
 // holds the local data, and the manifest records its age. An archive error does not prevent a backup of the state; see
 // Manifest.ArchiveError.
-func (n *Node) WithBackup(use func(Manifest, *io.SectionReader) error) error { return n.withBackup(false, use) }
+func (n *Node) WithBackup(use func(Manifest, *io.SectionReader) error) error {
+	return n.withBackup(false, use)
+}
 
 // WriteBackup writes the file of WithBackup. Without its archives, the file takes a fraction of the time.
 func (n *Node) WriteBackup(to io.Writer, omitArchives bool) error {

@@ -36,7 +36,9 @@ func TestInputFiles_NameTheLimitThatTheyExceed(t *testing.T) {
 	t.Parallel()
 	startDevServer(t)
 	mustRun(t, "flag", "create", "f", "--default", "off", "--enabled")
-	context := func(bytes int) string { return writeTempFile(t, "context.json", `{"a": "`+strings.Repeat("x", bytes)+`"}`) }
+	context := func(bytes int) string {
+		return writeTempFile(t, "context.json", `{"a": "`+strings.Repeat("x", bytes)+`"}`)
+	}
 	mustRun(t, "eval", "f", "--context-file", context(60<<10))
 	for _, bytes := range []int{300 << 10, 2 << 20} {
 		mustFail(t, failure.ExitFailed, "a context can have 64 KiB", "eval", "f", "--context-file", context(bytes))

@@ -93,7 +93,9 @@ func (m membership) Keyring(ctx context.Context, action, key string) (all []serv
 
 func (m membership) MaxBackup() int { return cluster.MaxBackup }
 
-func (m membership) WriteBackup(to io.Writer, omitArchives bool) error { return m.node.WriteBackup(to, omitArchives) }
+func (m membership) WriteBackup(to io.Writer, omitArchives bool) error {
+	return m.node.WriteBackup(to, omitArchives)
+}
 
 func (m membership) RestoreFrom(
 	ctx context.Context, receive func(file io.Writer) (service.RestoreOptions, error),

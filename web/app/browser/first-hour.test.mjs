@@ -299,6 +299,7 @@ test("first hour: a team of two gets from an empty server to an archived flag wi
     await link(admin.getByRole("navigation", { name: "Flag" }), "Settings").click();
     await waitForPolls(admin); // otherwise the dialog may show the flag as it was before the colleague's approval
     await button(admin, "Archive").click();
+    await dialog.getByText("Loading…").first().waitFor({ state: "detached" });
     await field(dialog, "All environments").check();
     for (const env of ["dev", "production"]) {
       await dialog.getByText(`${env}: Flag ${flag} is evaluated by`).waitFor();

@@ -144,8 +144,8 @@ func (c Comparison) Run(ctx context.Context, sample Sample) (*hoistv1.PreviewRes
 		}
 	}
 	c.countChanges(batch, groups, out)
-	for g, people := range groups {
-		flags[g.flag] += people
+	for g, users := range groups {
+		flags[g.flag] += users
 	}
 	sortKey := func(g group) []string { return []string{g.flag, g.rule, g.before, g.after, g.beforeRule, g.reason} }
 	isNew := func(key string) bool { return c.changeOf(key) == "added" }

@@ -87,7 +87,7 @@ func (v *EnvironmentView) hasHistoryOf(flag string) bool {
 }
 
 // lostVariants returns the variants that the write has taken from any user who is not listed by key. Earlier kills are ignored.
-func (p *stopPlay) lostVariants() (variants []string) {
+func (p *stopPlay) lostVariants() []string {
 	before := servedDefinitions{
 		p.write.Before,
 		func(_ string, s FlagState) *evaluator.Flag { return s.withoutTargets().apartFromKills(true) },
@@ -98,10 +98,7 @@ func (p *stopPlay) lostVariants() (variants []string) {
 		}
 		return s.withoutTargets().apartFromKills(!p.hasDisabled(key))
 	}}
-	for _, m := range exposure.Moves(before, after, p.flag) {
-		variants = append(variants, m.From)
-	}
-	return variants
+	return exposure.Taken(before, after, p.flag)
 }
 
 // hasDisabled reports whether the write has disabled the definition of a flag.

@@ -49,7 +49,7 @@ func TestOperators_ReleasedVersionsAreFixed(t *testing.T) {
 func TestOperators_AreKnownOutsideGo(t *testing.T) {
 	for _, location := range []struct{ files, pattern, step string }{
 		{"testdata/cases/*.json", `"operator": ?"NAME"`, "add a shared test case, which every SDK runs"},
-		{"../web/app/src/sentence.ts", `case "NAME":|\n  "?NAME"?: \{`, "add its wording to the web UI"},
+		{"../web/app/src/shared/sentence.ts", `case "NAME":|\n  "?NAME"?: \{`, "add its wording to the web UI"},
 	} {
 		text := readFiles(t, location.files)
 		for _, name := range Operators() {
@@ -72,9 +72,9 @@ func TestOperators_AreListedByKind(t *testing.T) {
 	assert.Equal(t, names(comparesStrings), stringop.With(stringop.Literal|stringop.Pattern), "add a row in evaluator/stringop")
 
 	for file, has := range map[string]func(operator) bool{
-		"context.ts":                func(o operator) bool { return o.values == numberValues },
-		"clause-types.ts":           func(o operator) bool { return o.values == stringValues || o.values == patternValues },
-		"screens/clause-editor.tsx": comparesStrings,
+		"flags/context.ts":        func(o operator) bool { return o.values == numberValues },
+		"shared/clause-types.ts":  func(o operator) bool { return o.values == stringValues || o.values == patternValues },
+		"flags/clause-editor.tsx": comparesStrings,
 	} {
 		want := `new Set(["` + strings.Join(names(has), `", "`) + `"])`
 		assert.True(t, strings.Contains(readFiles(t, "../web/app/src/"+file), want), "web/app/src/%s must have the list %s", file, want)

@@ -19,7 +19,7 @@ const mergeChunks = {
       kind === "dynamic-import" ? { namespace: "lazy", path: relative("src", join(resolveDir, path)) } : undefined,
     );
     build.onLoad({ filter: /./, namespace: "lazy" }, ({ path }) => ({
-      contents: `import "./main"; import "./screens/flag"; export * from ${JSON.stringify(`./${path}`)};`,
+      contents: `import "./main"; import "./flags/flag"; export * from ${JSON.stringify(`./${path}`)};`,
       resolveDir: "src",
     }));
   },
@@ -79,9 +79,12 @@ function findCycle(inputs) {
 if (process.argv[2] === "test") {
   const outdir = mkdtempSync("node_modules/.test-");
   try {
-    const entryPoints = readdirSync("test").map((f) => join("test", f));
+    const entryPoints = readdirSync("src", { recursive: true })
+      .filter((f) => f.endsWith(".test.ts"))
+      .map((f) => join("src", f));
     await esbuild.build({
       entryPoints,
+      entryNames: "[name]",
       outdir,
       bundle: true,
       format: "esm",

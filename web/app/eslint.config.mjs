@@ -36,7 +36,7 @@ export default ts.config(
       ],
     },
   },
-  { files: ["src/api.ts", "src/write.ts", "test/api.test.ts"], rules: { "no-restricted-syntax": "off" } },
+  { files: ["src/server/api.ts", "src/server/write.ts", "src/server/api.test.ts"], rules: { "no-restricted-syntax": "off" } },
   { files: ["**/*.mjs"], languageOptions: { globals: globals.node } },
   {
     files: ["browser/*.test.mjs"],

@@ -1,1 +1,1 @@
-import"./chunk-I32JROUX.js";
+import"./chunk-PSLV5E7U.js";

@@ -19,7 +19,7 @@ const RuleDisabled = "rules.disabled"
 // EndDates names the field until of flags and segments. Responses omit it for a client that would fail on it.
 const EndDates = "until"
 
-// All is the value that the clients of this release send. The web UI repeats it in web/app/src/api.ts.
+// All is the value that the clients of this release send. The web UI repeats it in web/app/src/server/api.ts.
 const All = RuleDisabled + ", " + EndDates
 
 // Has reports whether the headers of a request name a field.

@@ -499,7 +499,7 @@ test("permissions: a viewer learns which role can list members", async (t) => {
 });
 
 test("permissions: the UI's role table matches the server's", async () => {
-  const source = readFileSync(new URL("../src/permissions.ts", import.meta.url), "utf8");
+  const source = readFileSync(new URL("../src/shared/permissions.ts", import.meta.url), "utf8");
   const named = Object.fromEntries([...source.matchAll(/^ {2}"([a-z.-]+)": "([a-z]+)",$/gm)].map(([, verb, role]) => [verb, role]));
   const least = {};
   for (const role of ["viewer", "editor", "approver", "operator", "admin"]) {

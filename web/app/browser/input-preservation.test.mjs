@@ -1,6 +1,7 @@
 // The UI neither loses nor alters input: every text field, and what is saved from it.
 import assert from "node:assert/strict";
 import { readdirSync, readFileSync } from "node:fs";
+import { basename } from "node:path";
 import { after, before, test } from "node:test";
 import { addKeyRule, addMetric, addSegmentKeys, browser, startDevServer, visit, waitForMerge } from "./harness.mjs";
 import { pasteInto, waitForPolls, typeInto } from "./typing.mjs";
@@ -178,12 +179,10 @@ test("text fields: every field of every screen keeps its text and focus across r
   const typedInPlanningTests = ["date-time", "rule-list", "flag-duplicate"];
   const covered = new Set(["sign-in", ...typedInPlanningTests, ...forms.flatMap(([files]) => files.split(" "))]);
   const hasTextField = /<(textarea|TextField|ListField|input(?!\s+type="(checkbox|radio)"))\b/;
-  for (const folder of ["src/parts", "src/screens"]) {
-    const missing = readdirSync(folder).filter(
-      (file) => hasTextField.test(readFileSync(`${folder}/${file}`, "utf8")) && !covered.has(file.replace(".tsx", "")),
-    );
-    assert.deepEqual(missing, [], "add the text fields of these files to this test");
-  }
+  const missing = readdirSync("src", { recursive: true })
+    .filter((file) => file.endsWith(".tsx") && !covered.has(basename(file, ".tsx")))
+    .filter((file) => hasTextField.test(readFileSync(`src/${file}`, "utf8")));
+  assert.deepEqual(missing, [], "add the text fields of these files to this test");
 });
 
 testInEachMode(

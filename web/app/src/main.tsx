@@ -1,16 +1,16 @@
 import { render } from "preact";
 import { useEffect } from "preact/hooks";
-import { href, navigate, query } from "./address";
-import { followFreezes } from "./freezes";
+import { href, navigate, query } from "./shared/address";
+import { followFreezes } from "./shared/freezes";
 import { Overlays } from "./parts/dialog";
 import { Skeleton } from "./parts/skeleton";
-import { currentDetail, currentScreen, currentScreenName } from "./screen-table";
-import { Flags } from "./screens/flags";
-import { Frame, More } from "./screens/frame";
-import { SignIn } from "./screens/sign-in";
-import { handleShortcut } from "./shortcuts";
-import { currentEnv, start, state, pollError } from "./store";
-import { storeDrafts } from "./draft-storage";
+import { currentDetail, currentScreen, currentScreenName } from "./frame/screen-table";
+import { Flags } from "./flags/flags";
+import { Frame, More } from "./frame/frame";
+import { SignIn } from "./frame/sign-in";
+import { handleShortcut } from "./frame/shortcuts";
+import { currentEnv, start, state, pollError } from "./server/store";
+import { storeDrafts } from "./flags/draft-storage";
 
 function App() {
   const View = currentDetail()?.View ?? currentScreen()?.View ?? (currentScreenName() === "more" ? More : Flags);

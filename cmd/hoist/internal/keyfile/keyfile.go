@@ -3,7 +3,7 @@
 // Keys are strings and are never converted, so leading zeros survive. If the input has more than one plausible reading, Parse returns an
 // error that names the line and the option that resolves it.
 //
-// The web UI has the same rules in web/app/src/key-file.ts. Both are tested with testdata/cases.json.
+// The web UI has the same rules in web/app/src/segments/key-file.ts. Both are tested with testdata/cases.json.
 package keyfile
 
 import (

@@ -129,7 +129,7 @@ func TestManual_CentralQuestionsNameExistingFunctions(t *testing.T) {
 var featureRow = regexp.MustCompile(`(?m)^\|[^|\n]*` + strings.Repeat(`\|([^|\n]*)`, 5) + `\|$`)
 
 func TestManual_FeatureMapNamesExistingFiles(t *testing.T) {
-	columnFolders := []string{"fsm/", "", "transport/internal/operations/", "cmd/hoist/internal/cli/", "web/app/src/screens/"}
+	columnFolders := []string{"fsm/", "", "transport/internal/operations/", "cmd/hoist/internal/cli/", "web/app/src/"}
 	rows := featureRow.FindAllStringSubmatch(readManualPages(t)[architecturePage], -1)
 	require.NotEmpty(t, rows)
 	for _, row := range rows {

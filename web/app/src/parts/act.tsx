@@ -1,7 +1,7 @@
 // A button or link that requires a permission.
 import type { ComponentChildren } from "preact";
-import { isReadOnly, missingRole, type Verb, whyNotAllowed } from "../permissions";
-import type { Owned } from "../scope";
+import { isReadOnly, missingRole, type Verb, whyNotAllowed } from "../shared/permissions";
+import type { Owned } from "../shared/scope";
 import { toast } from "./dialog";
 
 interface Props {

@@ -1,6 +1,6 @@
 // Who made a write. For a change request, that is its author and not the user who applied it.
 import type { AuditEvidenceJson, AuditRowJson } from "../api/hoist/v1/audit_pb";
-import { screen } from "../address";
+import { screen } from "../shared/address";
 import { actorName } from "./basics";
 
 /** A version or an audit event. */

@@ -2,9 +2,9 @@
 import { type ComponentChildren, createContext } from "preact";
 import { useContext, useLayoutEffect, useRef } from "preact/hooks";
 import type { FlagJson } from "../api/hoist/v1/flag_pb";
-import { formatInstant, zoneLabel } from "../local-time";
-import type { Share } from "../served";
-import { percent, shareName } from "../served";
+import { formatInstant, zoneLabel } from "../shared/local-time";
+import type { Share } from "../shared/served";
+import { percent, shareName } from "../shared/served";
 
 const paths = {
   search: "M2.75 7a4.25 4.25 0 1 0 8.5 0a4.25 4.25 0 1 0-8.5 0M10.2 10.2l3.3 3.3",

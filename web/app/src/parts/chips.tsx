@@ -1,6 +1,6 @@
 // An input for a list of values, which are shown as removable chips.
 import { useLayoutEffect, useRef, useState } from "preact/hooks";
-import { quoteList } from "../sentence";
+import { quoteList } from "../shared/sentence";
 
 interface Props {
   label: string;

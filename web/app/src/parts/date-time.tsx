@@ -1,6 +1,6 @@
 // Fields for a date and a time of day. The browser's own time field follows its locale, but the UI writes all times with 24 hours.
 import { useMemo, useRef, useState } from "preact/hooks";
-import { parseTimeOfDay, inZone, localZone, wallTimeOf, zoneOf } from "../local-time";
+import { parseTimeOfDay, inZone, localZone, wallTimeOf, zoneOf } from "../shared/local-time";
 
 interface Props {
   id?: string;

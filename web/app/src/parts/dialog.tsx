@@ -2,13 +2,13 @@
 import { signal } from "@preact/signals";
 import type { ComponentChildren } from "preact";
 import { useLayoutEffect, useRef, useState } from "preact/hooks";
-import { ApiError, writeWarnings } from "../api";
+import { ApiError, writeWarnings } from "../server/api";
 import type { ProblemJson } from "../api/hoist/v1/common_pb";
-import { counted } from "../format";
-import { withLocalTimes } from "../local-time";
-import { asSentence, describeProblem, describeWarning, objectOf } from "../problems";
-import { failedBefore } from "../risk";
-import { actOnShown, type Shows } from "../shown";
+import { counted } from "../shared/format";
+import { withLocalTimes } from "../shared/local-time";
+import { asSentence, describeProblem, describeWarning, objectOf } from "../server/problems";
+import { failedBefore } from "../shared/risk";
+import { actOnShown, type Shows } from "../shared/shown";
 import { Icon, type IconName } from "./basics";
 import { ErrorMessage } from "./fields";
 

@@ -1,9 +1,9 @@
 // The diff view: two versions of a flag, config or segment side by side.
 import { useMemo, useState } from "preact/hooks";
 import type { FlagJson, ServeJson } from "../api/hoist/v1/flag_pb";
-import { type Definition, type DefinitionKind, type Difference, diffDefinitions } from "../diff";
-import { fold, type Gap, type Line, type Token } from "../diff-lines";
-import { shares } from "../served";
+import { type Definition, type DefinitionKind, type Difference, diffDefinitions } from "../shared/diff";
+import { fold, type Gap, type Line, type Token } from "../shared/diff-lines";
+import { shares } from "../shared/served";
 import { Bar } from "./basics";
 
 /** The number of changed lines, or of changed values in a line, that are shown at first. Each "Show more" multiplies it by ten. */

@@ -1,8 +1,8 @@
 // Text fields. The UI renders every second, so a field stores its text on every input event and never rewrites it.
 import { useLayoutEffect, useRef, useState } from "preact/hooks";
 import type { ProblemJson } from "../api/hoist/v1/common_pb";
-import { formatLines, parseLines, tableRows } from "../lines";
-import { asSentence, problemsAt } from "../problems";
+import { formatLines, parseLines, tableRows } from "../shared/lines";
+import { asSentence, problemsAt } from "../server/problems";
 import { Icon } from "./basics";
 
 /** ErrorMessage renders nothing for an empty text. With reveal, it scrolls into view: on a phone, the submit button is far from it. */

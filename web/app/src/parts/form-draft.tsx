@@ -1,8 +1,8 @@
 // Keeps the input of a form in memory while the user visits other screens.
 import { useLayoutEffect, useState } from "preact/hooks";
-import { query } from "../address";
-import { isWritePending } from "../pending-writes";
-import { self } from "../store";
+import { query } from "../shared/address";
+import { isWritePending } from "../server/pending-writes";
+import { self } from "../server/store";
 import { DiscardButton } from "./discard";
 
 const drafts = new Map<string, object>();

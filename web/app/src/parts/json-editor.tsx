@@ -7,7 +7,7 @@ import { Compartment } from "@codemirror/state";
 import { Decoration, EditorView, highlightSpecialChars, keymap, lineNumbers } from "@codemirror/view";
 import { tags } from "@lezer/highlight";
 import { useLayoutEffect, useRef } from "preact/hooks";
-import { type JsonProblem, locateProblem } from "../json-location";
+import { type JsonProblem, locateProblem } from "../shared/json-location";
 
 export interface JsonEditorProps {
   label: string;

@@ -1,4 +1,4 @@
-import type { Loaded } from "../loaded";
+import type { Loaded } from "../server/loaded";
 import { Icon } from "./basics";
 import { Skeleton } from "./skeleton";
 

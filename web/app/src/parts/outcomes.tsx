@@ -1,8 +1,8 @@
 // A write that is repeated in several environments: the choice of environments, and the outcome in each.
 import type { ReceiptJson } from "../api/hoist/v1/common_pb";
 import type { Signal } from "@preact/signals";
-import { screen } from "../address";
-import { isProtected } from "../write";
+import { screen } from "../shared/address";
+import { isProtected } from "../server/write";
 import { Icon } from "./basics";
 import { errorText } from "./dialog";
 

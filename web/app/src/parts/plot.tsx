@@ -1,8 +1,8 @@
 // A plot of a rollout metric: the candidate as a solid line, the stable variant dotted, and the failing side of the limit shaded.
 import { useEffect, useRef, useState } from "preact/hooks";
 import uPlot from "uplot";
-import { metricRange } from "../axis-range";
-import { formatLimit, formatMeasurement, type Limit } from "../measurements";
+import { metricRange } from "../shared/axis-range";
+import { formatLimit, formatMeasurement, type Limit } from "../shared/measurements";
 
 export interface Point {
   /** Unix time in seconds. */

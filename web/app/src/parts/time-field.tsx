@@ -1,5 +1,5 @@
 import { useState } from "preact/hooks";
-import { fromLocalInput, localZone, toLocalInput, zoneOf } from "../local-time";
+import { fromLocalInput, localZone, toLocalInput, zoneOf } from "../shared/local-time";
 import { ErrorMessage } from "./fields";
 import { DateTimeInput } from "./date-time";
 

@@ -1,6 +1,6 @@
 // The choice between "Now" and a date, which every write that can wait offers in the same way.
 import type { ComponentChildren } from "preact";
-import { fromLocalInput, zoneOf, toLocalInput } from "../local-time";
+import { fromLocalInput, zoneOf, toLocalInput } from "../shared/local-time";
 import { DateTimeInput } from "./date-time";
 
 /** Later is a local time as it is typed, or undefined for "Now". */

@@ -1,4 +1,4 @@
-// This file implements individual targets. They are stored as one rule per variant, as in the web UI (web/app/src/flag-edits.ts), and are
+// This file implements individual targets. They are stored as one rule per variant, as in the web UI (web/app/src/shared/flag-edits.ts), and are
 // recognized by their ID and their clause at any position.
 
 package flagcmd

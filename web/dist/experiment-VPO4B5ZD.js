@@ -1,1 +1,0 @@
-import{b as o,c as r}from"./chunk-UCBIY2PL.js";import"./chunk-LK6SJ2B7.js";import"./chunk-ZBKLZT3W.js";import"./chunk-FOQVRZ2C.js";import"./chunk-SUR76XY3.js";import"./chunk-NOXCYLMB.js";import"./chunk-2PLLZTLP.js";import"./chunk-UQVJ3SMB.js";import"./chunk-XXWT3CBK.js";import"./chunk-I32JROUX.js";export{r as Experiment,o as State};

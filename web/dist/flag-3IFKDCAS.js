@@ -1,1 +1,0 @@
-import{Fb as o}from"./chunk-XXWT3CBK.js";import"./chunk-I32JROUX.js";export{o as Flag};

@@ -1,1 +1,0 @@
-import{a as o,b as r}from"./chunk-ERZ4DPQR.js";import"./chunk-2WFSBWDN.js";import"./chunk-NOXCYLMB.js";import"./chunk-FMMESTGB.js";import"./chunk-YYSQBFWE.js";import"./chunk-2PLLZTLP.js";import"./chunk-UQVJ3SMB.js";import"./chunk-XXWT3CBK.js";import"./chunk-I32JROUX.js";export{r as ReviewActions,o as confirmCancel};

@@ -1,1 +1,0 @@
-import{a as o,b as r,c as m}from"./chunk-FMMESTGB.js";import"./chunk-YYSQBFWE.js";import"./chunk-2PLLZTLP.js";import"./chunk-UQVJ3SMB.js";import"./chunk-XXWT3CBK.js";import"./chunk-I32JROUX.js";export{o as editActions,r as editAlternative,m as unblockActions};

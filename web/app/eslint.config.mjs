@@ -3,6 +3,8 @@ import js from "@eslint/js";
 import globals from "globals";
 import ts from "typescript-eslint";
 
+const features = ["activity", "experiments", "flags", "frame", "reviews", "rollouts", "segments", "settings"];
+
 export default ts.config(
   { ignores: ["src/api/**", "node_modules/**"] },
   js.configs.recommended,
@@ -37,6 +39,23 @@ export default ts.config(
     },
   },
   { files: ["src/server/api.ts", "src/server/write.ts", "src/server/api.test.ts"], rules: { "no-restricted-syntax": "off" } },
+  {
+    files: ["src/{parts,server,shared}/**"],
+    ignores: ["**/*.test.ts"],
+    rules: {
+      "no-restricted-imports": [
+        "error",
+        {
+          patterns: [
+            {
+              regex: `^\\.\\./(${features.join("|")})/`,
+              message: "Shared code and the API layer import no feature. Move what they need to shared or parts.",
+            },
+          ],
+        },
+      ],
+    },
+  },
   { files: ["**/*.mjs"], languageOptions: { globals: globals.node } },
   {
     files: ["browser/*.test.mjs"],

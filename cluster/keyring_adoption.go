@@ -6,7 +6,6 @@ import (
 	"time"
 
 	"github.com/hoistflags/hoist/cluster/peer"
-	"github.com/hoistflags/hoist/fsm/replay/stateversion"
 )
 
 // keyAdoption is the progress of a running cluster without a key towards its default key. Apart from offered, only [peerMonitor.watch]
@@ -26,11 +25,6 @@ func (a *keyAdoption) offeredID() string {
 	return ""
 }
 
-// canBeDowngraded reports whether a server may still return with a release that ignores the default key.
-func (k *keyring) canBeDowngraded() bool {
-	return k.node.cfg.Store.State().ClusterVersion() < stateversion.DefaultGossipKey
-}
-
 // adoptDefaultKey starts to encrypt with the default key once every server has it. It runs after each round of polls. Open connections are
 // kept until the other servers have had time to decide the same, so that the cluster keeps its leader.
 func (k *keyring) adoptDefaultKey() error {
@@ -39,7 +33,7 @@ func (k *keyring) adoptDefaultKey() error {
 		a.closeAt = time.Time{}
 		n.network.Reconnect()
 	}
-	if !a.isPending || k.canBeDowngraded() {
+	if !a.isPending {
 		return nil
 	}
 	if a.key == nil {

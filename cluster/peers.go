@@ -60,9 +60,6 @@ type peerState struct {
 	Upgraded  int64 `json:"upgraded,omitempty"`
 	RaisesIn  int64 `json:"raises_in,omitempty"` // leader only: milliseconds until it activates the next state version
 	Archiving bool  `json:"archiving,omitempty"` // its archives have not yet caught up in this epoch
-	Queries   bool  `json:"queries,omitempty"`   // always set: the previous release requires it for kindQuery
-
-	Precomputes bool `json:"precomputes,omitempty"` // likewise for kindPrecompute
 
 	Election *electionState `json:"election,omitempty"` // nil unless it runs a failoverMonitor
 	Links    *linkState     `json:"links,omitempty"`    // nil unless it supports reverse connections
@@ -96,8 +93,8 @@ func (m *peerMonitor) localState() peerState {
 		DiskFree: m.node.diskMonitor.free.Load(), DiskSize: m.node.diskMonitor.size.Load(), DiskFull: m.node.diskMonitor.full.Load(),
 		Upgraded: m.node.progress.sinceUpgrade().Milliseconds(), RaisesIn: raisesIn.Milliseconds(),
 		Archiving: m.node.archives.catchingUp(state.Epoch()),
-		Queries:   true, Precomputes: true, Election: m.node.failover.localState(),
-		Links: m.node.links.localState(), AppendsFail: m.node.AppendError() != nil, TimeOffset: offset.Milliseconds(),
+		Election:  m.node.failover.localState(),
+		Links:     m.node.links.localState(), AppendsFail: m.node.AppendError() != nil, TimeOffset: offset.Milliseconds(),
 		Quota: m.node.quota.own(), OfferedKey: m.node.keyring.adoption.offeredID(),
 	}
 }

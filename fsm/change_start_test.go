@@ -8,7 +8,6 @@ import (
 
 	"github.com/hoistflags/hoist/fsm"
 	"github.com/hoistflags/hoist/fsm/model"
-	"github.com/hoistflags/hoist/fsm/replay/stateversion"
 )
 
 // nodeWithLaunchProposedForMonday returns a node, and the ID of ann's pending request that enables the flag sale.
@@ -230,11 +229,4 @@ func TestAutoApply_StartTimePostponesARequestThatIsDue(t *testing.T) {
 	later := n.now + 60_000
 	n.mustApply(fsm.EditChange{Scope: dev, ID: id, StartAt: &later, Commands: commands})
 	require.Equal(t, later, n.changeRequest(dev, id).NotBefore)
-}
-
-func TestAutoApply_NeedsItsStateVersion(t *testing.T) {
-	state := nodeOfVersion(t, stateversion.AutoApply-1).store.State()
-	require.Error(t, state.CheckSupported(fsm.OpenChange{Scope: dev, AutoApply: true}))
-	require.Error(t, state.CheckSupported(fsm.EditChange{Scope: dev, AutoApply: true}))
-	require.NoError(t, state.CheckSupported(fsm.OpenChange{Scope: dev}))
 }

@@ -97,8 +97,6 @@ func (p promoter) mustAct(user, id string, action fsm.ChangeAction) *fsm.Change 
 
 func (p promoter) validate(open fsm.OpenPromotion) *fsm.Change {
 	p.t.Helper()
-	open, err := p.store.State().PreparePromotion(open)
-	require.NoError(p.t, err)
 	return p.mustAct("ann", p.openChangeAsUser("ann", staging, open), fsm.ChangeActionValidate)
 }
 
@@ -336,27 +334,7 @@ func TestPromotionMerge_RejectsAMergeThatExceedsALogEntry(t *testing.T) {
 	require.Contains(t, findingsOf(c), "error too-large ")
 }
 
-func TestPromotionMerge_BeforeItsVersionOnlyLosslessAndForcedPromotionsRun(t *testing.T) {
-	p := newPromoter(t, stateversion.MergedPromotions-1)
-	p.promote(promotePay())
-	p.setPercent(dev, 50)
-	p.promote(promotePay())
-	p.requirePercent(50)
-
-	draft := p.openChangeAsUser("ann", staging, promotePay())
-	p.setEnabled(staging, false)
-	_, err := p.store.State().PreparePromotion(promotePay())
-	require.ErrorContains(t, err, "hoist cluster finalize")
-	require.ErrorContains(t, p.act("ann", changeTransition(staging, draft, fsm.ChangeActionValidate)), "--force")
-
-	c := p.promote(forced(promotePay()))
-	require.True(t, c.IsForced())
-	require.False(t, c.Promotion.Force, "servers of the previous release cannot decode it")
-	require.Contains(t, findingsOf(c), "warning drift pay")
-	p.requirePercent(50)
-}
-
-// The previous release has validated a promotion, which is approved and scheduled when the cluster is upgraded.
+// A release of state version 12 has validated a promotion, which is approved and scheduled when the cluster is upgraded.
 func TestPromotionMerge_StopsOnlyAnOpenCopyThatLosesSomething(t *testing.T) {
 	for _, isLossy := range []bool{false, true} {
 		p := newPromoter(t, stateversion.MergedPromotions-1)

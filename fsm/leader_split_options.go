@@ -9,7 +9,6 @@ import (
 	"github.com/hoistflags/hoist/fsm/definitions/splits"
 	"github.com/hoistflags/hoist/fsm/model"
 	"github.com/hoistflags/hoist/fsm/replay/flagrule"
-	"github.com/hoistflags/hoist/fsm/replay/stateversion"
 )
 
 // This file fills in the options that a written split omits. It runs before the write is proposed, so the log has the result, and approvers
@@ -156,34 +155,4 @@ func (e *Environment) servedDefault(f *evaluator.Flag) evaluator.Serve {
 		return evaluator.Serve{Variant: f.Off}
 	}
 	return *served.Default
-}
-
-// versionForInheritance returns the state version that a rollout or a schedule needs to keep the users of an earlier percentage.
-func (s *State) versionForInheritance(c Command) int {
-	if s.version >= stateversion.FormerSplits {
-		return OldestStateVersion
-	}
-	e, exists := s.Environment(c.target().Tenant, c.target().Environment)
-	if s.version == OldestLiveVersion && exists && e.inheritsFormerSplit(c) {
-		return stateversion.FormerSplits
-	}
-	return OldestStateVersion
-}
-
-func (e *Environment) inheritsFormerSplit(c Command) bool {
-	switch c := c.(type) {
-	case StartRollout:
-		return c.Plan != nil && e.inheritedBucketing(c) != nil
-	case PutSchedule:
-		if c.Schedule == nil || c.Schedule.Action != model.ActionPercentage && !c.Schedule.Declared() || c.Schedule.By != "" {
-			return false
-		}
-		stored, exists := e.Flag(c.Schedule.Flag)
-		if !exists || predecessorSplit(stored.Flag(), e.Overrides(stored.Key), c.Schedule.RolloutTarget()) != nil {
-			return false
-		}
-		former, _ := e.formerSplit(stored.Key, c.Schedule.RolloutTarget())
-		return former != nil && (former.By != "" || former.Salt != "")
-	}
-	return false
 }

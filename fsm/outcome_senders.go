@@ -1,8 +1,6 @@
 package fsm
 
 import (
-	"slices"
-
 	"github.com/hoistflags/hoist/fsm/model"
 	"github.com/hoistflags/hoist/fsm/replay/rolloutrule"
 	"github.com/hoistflags/hoist/fsm/replay/stateversion"
@@ -21,11 +19,4 @@ func (d *draft) chooseSenders(flag string, metrics []model.MetricOutcomes) {
 			metrics[i].ServersOnly = true
 		}
 	}
-}
-
-func (record RecordOutcomes) minStateVersion() int {
-	if record.Intake != nil && slices.ContainsFunc(record.Intake.Outcomes, func(o model.OutcomeIntake) bool { return o.FromPages != 0 }) {
-		return stateversion.ServerEvents
-	}
-	return OldestStateVersion
 }

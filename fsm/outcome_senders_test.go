@@ -30,8 +30,6 @@ func TestServerEvents_AreChosenAtTheStartAndKept(t *testing.T) {
 	early := n.startRollout(decodePlan(t, outcomePlanJSON))
 	require.False(t, n.rollout(early).Compared[0].ServersOnly)
 	n.transitionRollout(early, model.RolloutActionAbort)
-	ignored := fsm.RecordOutcomes{Scope: dev, Intake: &model.Intake{Outcomes: []model.OutcomeIntake{{FromPages: 1}}}}
-	require.Error(t, n.store.State().CheckSupported(ignored))
 
 	require.NoError(t, n.applyAsSystem(fsm.RaiseVersion{Version: stateversion.ServerEvents}))
 	n.mustApply(fsm.TransitionExperiment{Scope: dev, Key: "early", Action: model.ExperimentPause})

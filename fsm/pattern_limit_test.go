@@ -16,7 +16,7 @@ func flagWithPatterns(patterns string) string {
 }
 
 func TestPutFlag_ExtendedPatternsNeedTheirStateVersion(t *testing.T) {
-	old, current := nodeOfVersion(t, stateversion.ManyPatterns-1), nodeOfVersion(t, stateversion.ManyPatterns)
+	current := nodeOfVersion(t, stateversion.ManyPatterns)
 	for patterns, isExtended := range map[string]bool{
 		`"a","b","c","d"`:     false,
 		`"a{254}"`:            false,
@@ -27,7 +27,6 @@ func TestPutFlag_ExtendedPatternsNeedTheirStateVersion(t *testing.T) {
 		put := putFlagCommand(t, flagWithPatterns(patterns)).(fsm.PutFlag)
 		require.Equal(t, isExtended, put.Flag.SchemaVersion() > evaluator.FirstSchemaVersion, patterns)
 		require.Equal(t, isExtended, len(put.Flag.CheckCompilable(stateversion.ManyPatterns-1)) > 0, patterns)
-		require.Equal(t, isExtended, old.store.State().CheckSupported(put) != nil, patterns)
 		require.NoError(t, current.store.State().CheckSupported(put), patterns)
 		current.mustApply(put)
 	}

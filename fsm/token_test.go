@@ -311,7 +311,6 @@ func TestRevokeToken_DismissesClientsLater(t *testing.T) {
 	token, _ := n.store.State().Token(shop.Token)
 	require.True(t, token.ClientsDismissed)
 	require.Equal(t, "leaked", token.Reason)
-	require.Error(t, nodeOfVersion(t, 12).store.State().CheckSupported(dismiss))
 }
 
 func TestRevokeToken_NamesOtherTenantOnlyToCallerWhoMayRevokeThere(t *testing.T) {

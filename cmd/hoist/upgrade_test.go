@@ -16,7 +16,7 @@ import (
 )
 
 // previousRelease has the recorded data of fsm.OldestLiveVersion.
-const previousRelease = "testdata/1f4b14e"
+const previousRelease = "testdata/a90cfae"
 
 // activeVersion returns the state version of the server that the CLI addresses.
 func activeVersion(t *testing.T) int {

@@ -12,7 +12,6 @@ import (
 	"github.com/hoistflags/hoist/fsm"
 	"github.com/hoistflags/hoist/fsm/definitions/cleanup"
 	"github.com/hoistflags/hoist/fsm/model"
-	"github.com/hoistflags/hoist/fsm/replay/stateversion"
 	"github.com/hoistflags/hoist/internal/format/safetext"
 	"github.com/hoistflags/hoist/internal/leader/proposal"
 )
@@ -80,7 +79,7 @@ func (d *digester) runPass(now time.Time, state *fsm.State) time.Time {
 	due := slices.DeleteFunc(slices.Clone(state.AllNotificationTargets()), func(t *fsm.NotificationTarget) bool {
 		return !isDigestDue(state, t, weekBegan)
 	})
-	if ok && len(due) > 0 && d.building == nil && recordsDigests(state) {
+	if ok && len(due) > 0 && d.building == nil {
 		built := make(chan []targetDigest, 1)
 		d.building = built
 		d.working.Go(func() {
@@ -89,10 +88,6 @@ func (d *digester) runPass(now time.Time, state *fsm.State) time.Time {
 		})
 	}
 	return weekBegan.Add(week)
-}
-
-func recordsDigests(state *fsm.State) bool {
-	return state.ClusterVersion() >= stateversion.WeeklyDigests
 }
 
 func isDigestDue(state *fsm.State, t *fsm.NotificationTarget, weekBegan time.Time) bool {

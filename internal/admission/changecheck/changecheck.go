@@ -82,9 +82,6 @@ func Submit(ctx context.Context, current func() *fsm.State, p *fsm.Proposal, sub
 		if err != nil {
 			return err
 		}
-		if err := state.CheckValidation(own.Command); err != nil {
-			return err
-		}
 		own.Verdict = VerdictOf(state, own.Command, now)
 		if _, isAction := fsm.DecodeChangeAction(own.Command); isAction && own.Verdict != nil {
 			addPlanVerdict(ctx, state, &own, now)

@@ -23,9 +23,6 @@ import (
 // addresses, because failing queries could roll them back.
 const firstRestrictedVersion = 13
 
-// RestrictsAt reports whether the rollouts and guards that start at a state version lose their private addresses.
-func RestrictsAt(version int) bool { return version >= firstRestrictedVersion }
-
 // origin is what a query is sent for. The zero value is a web metric of the default tenant.
 type origin struct {
 	isOtherTenant, isPrometheus, isExempt bool
@@ -50,7 +47,7 @@ func ForTenant(ctx context.Context, tenant string) context.Context {
 // ForRunning returns the context for the queries of a rollout or a guard that has started at a state version.
 func ForRunning(ctx context.Context, tenant string, startVersion int) context.Context {
 	o := originOf(ForTenant(ctx, tenant))
-	o.isExempt = !RestrictsAt(startVersion)
+	o.isExempt = startVersion < firstRestrictedVersion
 	return context.WithValue(ctx, originKey{}, o)
 }
 

@@ -40,10 +40,7 @@ func (changes Changes) OpenPromotion(
 	hasKeys, hasPatterns := len(c.ConfigIDs)+len(c.FlagIDs) > 0, len(c.KeyPatterns) > 0
 	c.UsesAllLists = hasKeys && c.Type != fsm.PromotionSelective || hasPatterns && c.Type != fsm.PromotionPattern
 	receipt, err := changes.write(ctx, req, computedCommand(func(state *fsm.State) (fsm.Command, error) {
-		if err := validateEndpoints(state, req.Caller, c); err != nil {
-			return c, err
-		}
-		return state.PreparePromotion(c)
+		return c, validateEndpoints(state, req.Caller, c)
 	}))
 	if err != nil {
 		return nil, nil, err
@@ -86,11 +83,7 @@ func (changes Changes) previewPromotion(ctx context.Context, caller auth.Caller,
 		state, _, err = changecheck.Simulate(ctx, state, p)
 		return err
 	}
-	prepared, err := state.PreparePromotion(c)
-	if err != nil {
-		return nil, err
-	}
-	if err := simulate(prepared); err != nil {
+	if err := simulate(c); err != nil {
 		return nil, err
 	}
 	env, _ := state.Environment(c.Tenant, c.Environment)

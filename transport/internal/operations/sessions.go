@@ -11,7 +11,6 @@ import (
 
 	"github.com/hoistflags/hoist/fsm"
 	"github.com/hoistflags/hoist/fsm/model"
-	"github.com/hoistflags/hoist/fsm/replay/stateversion"
 	hoistv1 "github.com/hoistflags/hoist/transport/api/hoist/v1"
 	"github.com/hoistflags/hoist/transport/api/hoist/v1/hoistv1connect"
 	"github.com/hoistflags/hoist/transport/auth"
@@ -130,9 +129,6 @@ func (s Sessions) SignInWorkload(ctx context.Context, c fsm.SignInWorkload, reas
 
 // triggeringMembers returns the users with a personal token in the tenant whose name or email address is among the names, sorted.
 func triggeringMembers(state *fsm.State, tenant string, names []string) (members []string) {
-	if state.ClusterVersion() < stateversion.PipelineAuthors {
-		return nil
-	}
 	isNamed := map[string]bool{}
 	for _, name := range names {
 		isNamed[model.NormalizeUser(name)] = true

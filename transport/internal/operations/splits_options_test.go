@@ -167,20 +167,6 @@ func TestNewPercentage_KeepsTheUsersThroughSeveralAborts(t *testing.T) {
 	require.Equal(t, users, f.payUsers())
 }
 
-func TestNewPercentage_WaitsForTheStateVersionThatKeepsItsUsers(t *testing.T) {
-	t.Parallel()
-	f := newFixtureAtVersion(t, fsm.OldestLiveVersion)
-	f.mustPut(dev, flagServing(t, "pay", "off"))
-	require.NoError(t, f.state().CheckSupported(payRollout(t, 25, "")), "a first percentage")
-	require.NoError(t, f.state().CheckSupported(paySchedule(25)), "a first percentage")
-
-	users := endedPercentages["split"](f, "company")
-	require.ErrorContains(t, f.state().CheckSupported(payRollout(t, 25, "")), "hoist cluster finalize")
-	require.ErrorContains(t, f.state().CheckSupported(paySchedule(25)), "hoist cluster finalize")
-	f.mustPut(dev, payAt(t, 25))
-	require.Equal(t, users, f.payUsers(), "an edit needs no version")
-}
-
 func TestCallersWithoutKey_GainAFeatureOnlyAt100Percent(t *testing.T) {
 	t.Parallel()
 	for _, write := range []string{"put", "percentages", "files", "request"} {

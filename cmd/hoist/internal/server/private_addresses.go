@@ -14,7 +14,6 @@ import (
 	"github.com/hoistflags/hoist/fsm/model"
 	"github.com/hoistflags/hoist/internal/admission/changecheck"
 	"github.com/hoistflags/hoist/internal/admission/priority"
-	"github.com/hoistflags/hoist/rollout/provider/access"
 )
 
 // lookupTimeout limits how long DNS delays a write or a status request.
@@ -101,7 +100,7 @@ func (i *integrations) findBlockedRollout(ctx context.Context, tenant string, c 
 // CheckStart rejects a proposal that would start a guard or a stored rollout which cannot measure, so that nothing is released unwatched.
 // Those were defined before the address was blocked. It never rejects a mitigation or an undo. It implements [rollout.StartChecker].
 func (i *integrations) CheckStart(ctx context.Context, state *fsm.State, p fsm.Proposal, cmd fsm.Command) error {
-	if len(i.current.Load().providers.Names()) > 0 || !access.RestrictsAt(state.ClusterVersion()) || !fsm.StartsGuard(cmd) {
+	if len(i.current.Load().providers.Names()) > 0 || !fsm.StartsGuard(cmd) {
 		return nil
 	}
 	_, appliesRequest := cmd.(fsm.TransitionChange)

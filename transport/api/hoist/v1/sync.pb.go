@@ -2102,7 +2102,7 @@ type Progress struct {
 	Revision uint64                 `protobuf:"varint,2,opt,name=revision,proto3" json:"revision,omitempty"`
 	// Milliseconds since the server last confirmed that it was current.
 	AgeMs int64 `protobuf:"varint,3,opt,name=age_ms,json=ageMs,proto3" json:"age_ms,omitempty"`
-	// Always true. Subscribers of the previous release send ReportUseRequest.status, usage and downstream only if it is set.
+	// Always true. Subscribers of early releases send ReportUseRequest.status, usage and downstream only if it is set.
 	AcceptsReports bool `protobuf:"varint,4,opt,name=accepts_reports,json=acceptsReports,proto3" json:"accepts_reports,omitempty"`
 	// The server keeps recent contexts for the impact preview, and accepts ApplicationUsage.sampled_contexts.
 	AcceptsContexts bool `protobuf:"varint,5,opt,name=accepts_contexts,json=acceptsContexts,proto3" json:"accepts_contexts,omitempty"`

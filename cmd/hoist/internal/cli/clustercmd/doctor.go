@@ -146,8 +146,8 @@ func diagnose(ctx context.Context, n *remote.Node) ([]cluster.Finding, error) {
 	e.checkRecentRestore(s, time.Now())
 	e.checkTokenExpiry(s, time.Now())
 	if s.GetInsecure() {
-		e.add(cluster.SeverityWarning, "during an upgrade, complete it with `hoist cluster finalize`: servers on one machine then adopt a "+
-			"generated key, unless they have --insecure; otherwise stop all servers, and start them with the same --gossip-key-file",
+		e.add(cluster.SeverityWarning, "servers adopt a generated key once all run with the same one, unless they have --insecure; "+
+			"otherwise stop all servers, and start them with the same --gossip-key-file",
 			"traffic between servers is not encrypted, and any host that reaches their ports can join")
 	}
 	if sampled := s.GetSampledExperiments(); sampled > 0 {

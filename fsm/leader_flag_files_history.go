@@ -23,7 +23,8 @@ type itemHistory struct {
 	node     string
 	versions []*itemVersion // oldest first
 	current  []byte
-	created  uint64 // 0 if the item does not exist
+	created  uint64       // 0 if the item does not exist
+	stored   *definitions // of its environment
 
 	// A merge needs the same results repeatedly.
 	compared   *pairCache[[]merge.Difference]
@@ -53,7 +54,7 @@ func (c *pairCache[T]) get(first, second []byte, compute func() T) T {
 }
 
 func (d *definitions) historyOf(kind model.ObjectKind, key string) itemHistory {
-	h := itemHistory{kind: kind, node: nodeName(kind, key), versions: d.versions(kind, key),
+	h := itemHistory{kind: kind, node: nodeName(kind, key), versions: d.versions(kind, key), stored: d,
 		compared: new(pairCache[[]merge.Difference]), normalized: new(pairCache[[]byte])}
 	if it, exists := d.item(kind, key); exists {
 		h.current, h.created = it.fullVersion().Record, it.Created
@@ -95,6 +96,11 @@ func (h itemHistory) differences(before, after []byte) []merge.Difference {
 		return []merge.Difference{{}}
 	}
 	return slices.Clone(h.compared.get(before, after, func() []merge.Difference { return h.compare(before, after) }))
+}
+
+// onlyDescribes reports whether a definition differs from the stored one in no more than descriptive parts.
+func (h itemHistory) onlyDescribes(definition []byte) bool {
+	return !slices.ContainsFunc(h.differences(h.current, definition), func(d merge.Difference) bool { return !isDescriptive(d) })
 }
 
 func (h itemHistory) compare(before, after []byte) []merge.Difference {

@@ -26,6 +26,9 @@ const (
 	findingTooLarge  = "too-large"
 )
 
+// LeavesOut reports whether a finding with a code names a change of the source that its promotion does not carry.
+func LeavesOut(code string) bool { return code == findingConflict || code == findingReverted }
+
 // mergeFindings returns a finding for each result, the most severe first, as far as they fit. p must have the merge.
 func (p *promotionPlan) mergeFindings(results []stepMerge) (findings []verdict.Finding) {
 	severities, size := map[string]string{}, 0
@@ -46,6 +49,7 @@ func (p *promotionPlan) mergeFindings(results []stepMerge) (findings []verdict.F
 				p.source.key,
 				p.target.key,
 			)
+		case result.isUnchosen: // its reason has the remedy
 		case result.hasNoBase:
 			f.Message += fmt.Sprintf("; make these values equal in %s and %s, and promote again", p.source.key, p.target.key)
 		case f.Code != findingKept && s.change != ChangeRemoved:
@@ -53,7 +57,7 @@ func (p *promotionPlan) mergeFindings(results []stepMerge) (findings []verdict.F
 		}
 		if size += len(mustEncode(f)); size > maxMergeFindingsBytes {
 			return append(findings, verdict.Finding{Severity: f.Severity, Code: f.Code,
-				Message: fmt.Sprintf("%d more items keep edits of %s; hoist promotion diff lists them", len(results)-i, p.target.key)})
+				Message: fmt.Sprintf("%d more items are not simply copied; hoist promotion diff lists them", len(results)-i)})
 		}
 		findings = append(findings, f)
 	}
@@ -117,6 +121,14 @@ func (pm promotionMerger) describeConflict(s promotionStep, conflicts []drift.Wr
 
 func (pm promotionMerger) describeRevert(s promotionStep, reverts []drift.Write) string {
 	return fmt.Sprintf("%s is left out, because its promotion was reverted in %s%s", s.name(), pm.target.key, describeWrites(reverts))
+}
+
+// describeKeptValues names the writes that a merge has combined with an edit.
+func describeKeptValues(kept []drift.Write) string {
+	if len(kept) > 0 && kept[0].RolloutTarget != "" { // see keepAutomaticWrites, whose writes have neither values nor authors
+		return fmt.Sprintf("the kept result of a rollout, an experiment or a schedule (%s: %s)", kept[0].RolloutTarget, kept[0].Serve)
+	}
+	return "the values that are kept" + describeWrites(kept)
 }
 
 // describeWrites lists the first writes with their stored values, after a colon. It returns "" if there are none.

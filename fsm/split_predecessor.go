@@ -91,9 +91,7 @@ func inheritRanges(stateVersion int, f, old *evaluator.Flag, overrides []model.O
 func (l *rolloutList) withTargetSalts(stateVersion int, source, target *evaluator.Flag, overrides []model.Override) *evaluator.Flag {
 	for _, part := range servingTargets(source) {
 		serve := *model.ServeAt(source, part)
-		derived := []string{defaultSaltOf(source.Key, part), source.Key} // of an edit, and of a schedule
-		if serve.Split == nil ||
-			!slices.Contains(derived, serve.Split.Salt) && !l.hasRolloutSalt(stateVersion, source.Key, serve.Split.Salt) {
+		if serve.Split == nil || !l.isDerivedSalt(stateVersion, source.Key, part, serve.Split.Salt) {
 			continue
 		}
 		split := *serve.Split
@@ -104,6 +102,11 @@ func (l *rolloutList) withTargetSalts(stateVersion int, source, target *evaluato
 		}
 	}
 	return source
+}
+
+// isDerivedSalt reports whether hoist has derived the salt of a default or rule: for an edit, for a schedule or for a rollout.
+func (l *rolloutList) isDerivedSalt(stateVersion int, flag, rolloutTarget, salt string) bool {
+	return salt == defaultSaltOf(flag, rolloutTarget) || salt == flag || l.hasRolloutSalt(stateVersion, flag, salt)
 }
 
 // defaultSaltOf returns the salt that hoist derives for the split of a default or rule.

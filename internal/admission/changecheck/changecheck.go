@@ -28,7 +28,7 @@ func Verdict(state *fsm.State, env *fsm.Environment, c *fsm.Change, action fsm.T
 		checkMergedPatterns(state, v)
 		addCoverage(v, effect, c, action)
 		if action.Action == fsm.ChangeActionApply || action.Action == fsm.ChangeActionDue {
-			v.Uncovered = cmp.Or(state.LossWithoutMerge(env, c), v.Uncovered)
+			v.Uncovered = cmp.Or(state.OutdatedValidation(env, c), v.Uncovered)
 		}
 		if action.Action == fsm.ChangeActionRecheck {
 			v.Notice = notice(state, effect, v)

@@ -59,7 +59,8 @@ By default another user must approve: use --validate, then "hoist promotion appr
 
 With --flag, --config or --pattern, the promotion adds or updates only the selected flags and their segments. Otherwise it covers
 everything, and archives the flags that the source has removed. If both environments have changed a value, the item is left out and
-listed. If you have named that item, the promotion is invalid. --force makes an equal copy instead.
+listed. So is a raise that the source does not serve, as when the flag is killed there. The rest is executed, with exit code 5. If you
+have named the item, the promotion is invalid. --force makes an equal copy instead.
 
 Without further options, the promotion is a draft. --validate also validates it and shows the diff. If the target requires no approval,
 --execute also executes it, and --start-at schedules it. Otherwise the last approval schedules it for --start-at.
@@ -97,7 +98,10 @@ A segment with no version in common stays as it is in the target, unless --repla
 		}
 		w.Quiet = false
 		if w.DryRun {
-			return reportPromotionDryRun(cmd.Context(), a, n, w, r, response)
+			if err := reportPromotionDryRun(cmd.Context(), a, n, w, r, response); err != nil || !execute {
+				return err
+			}
+			return leftOutError(response.GetPromotion())
 		}
 		id := response.GetPromotion().GetId()
 		// A promotion that is invalid or needs approvals is reported below, where showValidation or reportPendingApproval returns an error.
@@ -113,6 +117,9 @@ A segment with no version in common stays as it is in the target, unless --repla
 		}
 		if err := showValidation(cmd.Context(), a, n, response.GetPromotion()); err != nil {
 			return err
+		}
+		if response.GetPromotion().GetStatus() == "SCHEDULED" {
+			return leftOutError(response.GetPromotion())
 		}
 		return reportPendingApproval(a, response.GetPromotion(), execute)
 	}
@@ -445,7 +452,29 @@ func transitionPromotion(
 			Try:     "hoist promotion rollback " + r.GetId() + a.Target.Options + ", run by another user with the approver role",
 		}
 	}
+	if r.GetMove() == "execute" || r.GetMove() == "schedule" {
+		return leftOutError(p)
+	}
 	return nil
+}
+
+// leftOutError returns an error if a promotion leaves out a change of its source, so that a script does not take a part for the whole.
+func leftOutError(p *hoistv1.Promotion) error {
+	var leftOut []string
+	for _, f := range p.GetValidation().GetFindings() {
+		if fsm.LeavesOut(f.GetCode()) {
+			leftOut = append(leftOut, f.GetMessage())
+		}
+	}
+	if len(leftOut) == 0 {
+		return nil
+	}
+	message := "only a part is promoted: " + leftOut[0]
+	if len(leftOut) > 1 {
+		message += "; further items are left out too"
+	}
+	return &failure.Error{Code: failure.ExitConflict, Message: message,
+		Try: fmt.Sprintf("hoist promotion diff --from %s --to %s", p.GetSourceEnvironment(), p.GetTargetEnvironment())}
 }
 
 func promotionRollbackCommand(a *command.App) *cobra.Command {

@@ -1,10 +1,14 @@
 package fsm_test
 
 import (
+	"cmp"
+	"crypto/sha256"
 	"fmt"
+	"slices"
 	"strconv"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/require"
 
@@ -12,6 +16,7 @@ import (
 	"github.com/hoistflags/hoist/fsm"
 	"github.com/hoistflags/hoist/fsm/model"
 	"github.com/hoistflags/hoist/fsm/replay/drift"
+	"github.com/hoistflags/hoist/fsm/replay/stateversion"
 )
 
 // contentOf returns the flags and segments that a text describes. Items are separated by "; ".
@@ -60,7 +65,7 @@ func contentOf(t *testing.T, text string) (content fsm.Content) {
 			case word[0] == '@':
 				id, clause = "segment", fmt.Sprintf(`{"operator":"segment","values":[%q]}`, audience[1:])
 			case word[0] == '=':
-				id, clause = "targets", in("targetingKey", audience[1:])
+				id, clause = "targets-on", in("targetingKey", audience[1:])
 			}
 			if isRule {
 				rules = append(rules, fmt.Sprintf(`{"id":%q,"if":[%s],"then":%s}`, id, clause, serve(percentage)))
@@ -74,8 +79,8 @@ func contentOf(t *testing.T, text string) (content fsm.Content) {
 }
 
 // newEmptyPromoter returns a promoter without flags, whose staging needs no approvals.
-func newEmptyPromoter(t *testing.T) promoter {
-	p := promoter{nodeOfVersion(t, fsm.StateVersion)}
+func newEmptyPromoter(t *testing.T, version int) promoter {
+	p := promoter{bootstrapNode(t, []fsm.Command{fsm.BootstrapCommands("a", clusterID, epoch)[0], fsm.RaiseVersion{Version: version}})}
 	p.mustApply(fsm.SetPolicy{Scope: staging, Policy: model.Policy{RequiredApprovals: new(0)}})
 	return p
 }
@@ -175,7 +180,7 @@ func TestMergeOutcome_GivesOnlyWhatWasChosen(t *testing.T) {
 			"promotion": func(p promoter, text string) []string { p.writeDirectly(dev, text); return p.promoteAll() },
 		} {
 			t.Run(name+"/"+path, func(t *testing.T) {
-				p := newEmptyPromoter(t)
+				p := newEmptyPromoter(t, fsm.StateVersion)
 				require.Empty(t, deliver(p, c.base))
 				for edit := range strings.SplitSeq(c.drift, ", ") {
 					p.writeDirectly(staging, edit)
@@ -196,7 +201,7 @@ func TestMergeOutcome_LeavesOutAFlagWithItsSegment(t *testing.T) {
 		"more plans":    {"@s staff+free+pro =pro-0", "100 100 1"},
 	} {
 		t.Run(name, func(t *testing.T) {
-			p := newEmptyPromoter(t)
+			p := newEmptyPromoter(t, fsm.StateVersion)
 			p.writeDirectly(dev, "@s staff+free =pro-0; f 0% disabled @s:100%")
 			p.promoteAll()
 			own := contentOf(t, "@s staff+free =pro-0").Segments[0]
@@ -211,7 +216,7 @@ func TestMergeOutcome_LeavesOutAFlagWithItsSegment(t *testing.T) {
 
 // An apply that overwrites drift still keeps the result of a rollout.
 func TestMergeOutcome_NamesTheKeptResultOfARollout(t *testing.T) {
-	p, o := newEmptyPromoter(t), drift.Options{Overwrites: true}
+	p, o := newEmptyPromoter(t, fsm.StateVersion), drift.Options{Overwrites: true}
 	p.applyFiles("f 0% staff:10%", o)
 	plan := planForFlagF(t, `[{"setWeight":50},{"hold":{}}]`)
 	plan.Controls = "rule:plans"
@@ -227,7 +232,7 @@ func TestMergeOutcome_NamesTheKeptResultOfARollout(t *testing.T) {
 
 func TestMergeOutcome_ChecksARequestFromFilesWhenItIsApplied(t *testing.T) {
 	for later, served := range map[string]string{"f 0% staff:100%": "100 0 0", "f 50% staff:10%": "10 10 50"} {
-		p := newEmptyPromoter(t)
+		p := newEmptyPromoter(t, fsm.StateVersion)
 		p.applyFiles("f 0% staff:10%", drift.Options{})
 		batch, _ := p.filesBatch("f 0% staff+free:10%", drift.Options{})
 		id := p.openChangeAsUser("ann", staging, fsm.OpenChange{Scope: staging, Title: "files", Commands: batch.Commands, Files: true})
@@ -241,14 +246,20 @@ func TestMergeOutcome_ChecksARequestFromFilesWhenItIsApplied(t *testing.T) {
 
 // Both environments start with base. The source gets an edit and then an override.
 func TestPromotion_CarriesOnlyRaisesThatItsSourceServes(t *testing.T) {
-	kill := func(key string) fsm.Command { return fsm.Kill{Scope: dev, Key: key, Reason: "loses orders"} }
-	ramp := func(percent int) fsm.Command {
-		return fsm.PutSchedule{Scope: dev, Schedule: &model.Schedule{Flag: "f", Variant: "on", Base: "off",
-			Levels: []model.Level{{At: model.Instant(startMillis - 1000), Weight: percent * 1000}}}}
+	kill := func(key string) func(promoter) {
+		return func(p promoter) { p.mustApply(fsm.Kill{Scope: dev, Key: key, Reason: "loses orders"}) }
+	}
+	window := func(percent int) func(promoter) {
+		return func(p promoter) {
+			id := p.createSchedule(model.Schedule{Flag: "f", Action: model.ActionPercentage, Variant: "on", Weight: percent * 1000,
+				Start: model.Instant(p.now + 2), End: "2099-01-01T00:00:00.000Z"})
+			p.submit(fsm.AdvanceSchedule{Scope: dev, Flag: "f", ID: id})
+			require.NotNil(p.t, p.devEnv().Overrides("f")[0].Effect)
+		}
 	}
 	for name, c := range map[string]struct {
 		base, edit      string
-		override        fsm.Command
+		override        func(promoter)
 		served, leftOut string
 	}{
 		"a raise":                    {"f 10%", "f 50%", kill("f"), "10 10 10", "f"},
@@ -260,15 +271,15 @@ func TestPromotion_CarriesOnlyRaisesThatItsSourceServes(t *testing.T) {
 		"a wider segment":            {"@s staff; f 0% @s:100%", "@s staff+free", kill("f"), "100 0 0", "s"},
 		"a killed prerequisite":      {"p 100%; f 10% needs=p", "f 50% needs=p", kill("p"), "10 10 10", "f"},
 		"another flag is killed":     {"p 100%; f 10%", "f 50%", kill("p"), "50 50 50", ""},
-		"a schedule serves it fewer": {"f 10%", "f 50%", ramp(20), "10 10 10", "f"},
-		"a schedule serves it more":  {"f 10%", "f 50%", ramp(80), "50 50 50", ""},
+		"a schedule serves it fewer": {"f 10%", "f 50%", window(20), "10 10 10", "f"},
+		"a schedule serves it more":  {"f 10%", "f 50%", window(80), "50 50 50", ""},
 	} {
 		t.Run(name, func(t *testing.T) {
-			p := newEmptyPromoter(t)
+			p := newEmptyPromoter(t, fsm.StateVersion)
 			p.writeDirectly(dev, c.base)
 			p.promoteAll()
 			p.writeDirectly(dev, c.edit)
-			p.mustApply(c.override)
+			c.override(p)
 			require.ElementsMatch(t, strings.Fields(c.leftOut), p.promoteAll())
 			require.Equal(t, c.served, p.servedByPlan())
 			require.False(t, model.Killed(p.envAt(staging).Overrides("f")))
@@ -277,20 +288,76 @@ func TestPromotion_CarriesOnlyRaisesThatItsSourceServes(t *testing.T) {
 }
 
 func TestPromotion_StopsAfterAKillInItsSource(t *testing.T) {
-	p := newPromoter(t, fsm.StateVersion)
-	p.promote(promotePay())
-	p.setPercent(dev, 50)
-	id := p.validate(promotePay()).ID
-	p.mustAct("bob", id, fsm.ChangeActionApprove)
-	p.mustApply(fsm.Kill{Scope: dev, Key: "pay", Reason: "loses orders"})
-	require.ErrorContains(t, p.act("ann", changeTransition(staging, id, fsm.ChangeActionApply)), "loses orders")
-	p.requirePercent(10)
-	p.promote(forced(promotePay()))
-	p.requirePercent(50)
+	for _, version := range []int{stateversion.OverriddenSources - 1, stateversion.OverriddenSources} {
+		p := newPromoter(t, version)
+		p.promote(promotePay())
+		p.setPercent(dev, 50)
+		id := p.validate(promotePay()).ID
+		p.mustAct("bob", id, fsm.ChangeActionApprove)
+		p.mustApply(fsm.Kill{Scope: dev, Key: "pay", Reason: "loses orders"})
+		require.ErrorContains(t, p.act("ann", changeTransition(staging, id, fsm.ChangeActionApply)), "loses orders")
+		p.requirePercent(10)
+		if validated := p.mustAct("ann", id, fsm.ChangeActionValidate); version >= stateversion.OverriddenSources {
+			require.Equal(t, []string{"error conflict pay"}, findingsOf(validated))
+		}
+		p.promote(forced(promotePay()))
+		p.requirePercent(50)
+
+		// Without approvals, there are none to lose.
+		p.mustApply(fsm.SetPolicy{Scope: staging, Policy: model.Policy{RequiredApprovals: new(0)}})
+		p.mustApply(fsm.Unkill{Scope: dev, Key: "pay"})
+		p.setPercent(dev, 80)
+		schedule := changeTransition(staging, p.validate(promotePay()).ID, fsm.ChangeActionSchedule)
+		schedule.At = p.now + time.Hour.Milliseconds()
+		require.NoError(t, p.act("ann", schedule))
+		p.mustApply(fsm.Kill{Scope: dev, Key: "pay", Reason: "loses orders"})
+		p.now = schedule.At
+		p.submit(changeTransition(staging, schedule.ID, fsm.ChangeActionDue))
+		if version >= stateversion.OverriddenSources {
+			p.requirePercent(50)
+			require.Equal(t, fsm.ChangeValidated, p.changeRequest(staging, schedule.ID).Status)
+		}
+	}
+}
+
+// Each flag has its own percentage in the target, and a text and a rule that no other flag has.
+func TestPromotion_KeepsTheEditsOfThousandsOfFlags_Long(t *testing.T) {
+	for version, count := range map[int]int{stateversion.PackedMerges - 1: 150, stateversion.PackedMerges: 3000} {
+		p := newEmptyPromoter(t, version)
+		write := func(scope model.Scope, percent int, owner string) {
+			var commands []fsm.Command
+			for i := range count {
+				unique := fmt.Sprintf("%x", sha256.Sum256([]byte(strconv.Itoa(i))))
+				key := cmp.Or(map[int]string{0: "f"}[i], unique[:16])
+				f := contentOf(t, fmt.Sprintf("%s %d%% %s:100%%", key, percent+i%7, strings.Repeat("x+", i%5)+unique[:8])).Flags[0]
+				f.Description, f.Owner = strings.Repeat("a, ", i%3)+unique, owner
+				commands = append(commands, fsm.PutFlag{Scope: scope, Flag: f})
+			}
+			for part := range slices.Chunk(commands, 100) {
+				p.mustApply(fsm.Batch{Scope: scope, Commands: part})
+			}
+		}
+		write(dev, 50, "")
+		p.promoteAll()
+		write(staging, 10, "")
+		write(dev, 50, "web")
+		c := p.validate(promoteEverything())
+		if version < stateversion.PackedMerges {
+			require.Contains(t, c.Promotion.Validation.Findings[0].Message, "hoist cluster finalize")
+			continue
+		}
+		p.mustAct("bob", c.ID, fsm.ChangeActionApprove)
+		p.reloadFromSnapshot()
+		p.mustAct("ann", c.ID, fsm.ChangeActionApply)
+		require.Equal(t, "10 10 10", p.servedByPlan())
+		for _, f := range p.envAt(staging).Flags() {
+			require.Equal(t, "web", f.Flag().Owner)
+		}
+	}
 }
 
 func TestPromotion_RaisesASplitByTheTargetsAttribute(t *testing.T) {
-	p := newEmptyPromoter(t)
+	p := newEmptyPromoter(t, fsm.StateVersion)
 	p.writeDirectly(dev, "f 0%")
 	p.promoteAll()
 	own := contentOf(t, "f 20%").Flags[0]

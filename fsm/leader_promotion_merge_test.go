@@ -1,6 +1,7 @@
 package fsm_test
 
 import (
+	"crypto/sha256"
 	"fmt"
 	"slices"
 	"strings"
@@ -326,7 +327,7 @@ func TestPromotionMerge_RejectsAMergeThatExceedsALogEntry(t *testing.T) {
 	p.addCustomers(staging, "acme")
 	var keys []string
 	for i := range 5000 {
-		keys = append(keys, fmt.Sprint("imported-customer-", i))
+		keys = append(keys, fmt.Sprintf("%x", sha256.Sum256([]byte(fmt.Sprint(i))))[:20])
 	}
 	p.addCustomers(dev, keys...)
 	c := p.validate(promotePay())

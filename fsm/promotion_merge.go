@@ -38,12 +38,46 @@ func (pm *PromotionMerge) itemsByNode() map[string]verdict.Item {
 	return items
 }
 
-// loggedMerge returns the merge that the entry of a validation carries, or nil.
-func (ct *changeTransition) loggedMerge() *verdict.Promotion {
+// loggedMerge returns the merge that the entry of a validation carries, with its items unpacked, or nil. p is the plan of a copy.
+func (ct *changeTransition) loggedMerge(p *promotionPlan) (*verdict.Promotion, error) {
 	if ct.draft.state.version < stateversion.MergedPromotions {
-		return nil
+		return nil, nil
 	}
-	return ct.planVerdict().Promotion
+	logged := ct.planVerdict().Promotion
+	if logged == nil || logged.Packed == nil {
+		return logged, nil
+	}
+	if ct.draft.state.version < stateversion.PackedMerges {
+		return nil, ct.newError(model.KindInvalid, "its merge is packed, which needs state version %d", stateversion.PackedMerges)
+	}
+	items, err := p.unpackItems(logged.Packed)
+	if err != nil { // the usual cause is a key that has expired since, which the hash of a diff ignores
+		return nil, ct.outdatedMergeError()
+	}
+	return &verdict.Promotion{Inputs: logged.Inputs, Items: items, Findings: logged.Findings}, nil
+}
+
+func (ct *changeTransition) outdatedMergeError() error {
+	e := ct.newError(model.KindConflict, "another write changed its items while it was checked; repeat the action")
+	e.Err = verdict.ErrOutdated
+	return e
+}
+
+// outdatesValidation reports whether a logged merge, which may be nil, replaces that of the validation although the diff is unchanged.
+func (ct *changeTransition) outdatesValidation(logged *verdict.Promotion) bool {
+	stored := ct.change.Promotion.storedMerge()
+	switch {
+	case logged == nil:
+		return false
+	case stored == nil: // it was validated before the upgrade
+		return len(logged.Items) > 0
+	case ct.draft.state.version < stateversion.OverriddenSources:
+		return false
+	}
+	validated := stored.itemsByNode()
+	return slices.ContainsFunc(logged.Items, func(it verdict.Item) bool { // as after a kill in the source
+		return it.Outcome == verdict.Withheld && validated[it.Node].Outcome != verdict.Withheld
+	})
 }
 
 // acceptMerge checks that a logged merge is that of the plan's items, and applies it to the plan.
@@ -52,9 +86,7 @@ func (ct *changeTransition) acceptMerge(p *promotionPlan, logged *verdict.Promot
 		return nil
 	}
 	if logged.Inputs != p.hash() {
-		e := ct.newError(model.KindConflict, "another write changed its items while it was checked; repeat the action")
-		e.Err = verdict.ErrOutdated
-		return e
+		return ct.outdatedMergeError()
 	}
 	for _, it := range logged.Items {
 		if kind, _ := splitNode(it.Node); it.Definition != "" && checkRecord(kind, []byte(it.Definition)) != nil {

@@ -6,7 +6,39 @@ type Promotion struct {
 	Inputs   string    `json:"inputs"`
 	Items    []Item    `json:"items,omitempty"` // the differing items that are not simply copied
 	Findings []Finding `json:"findings,omitempty"`
+
+	Packed *PackedItems `json:"packed,omitzero"` // replaces Items if they exceed a log entry; since state version 14
 }
+
+// PackedItems is a list of items in a form that takes a few bytes for each.
+type PackedItems struct {
+	Data []byte `json:"data"` // the JSON of a list of PackedItem, compressed with zstd
+	Hash string `json:"hash"` // of the JSON of the unpacked list; the entry fails with ErrOutdated if it unpacks to something else
+}
+
+// PackedItem is an Item that refers to the promotion's diff.
+type PackedItem struct {
+	Step    int       `json:"step"` // its position in the diff, minus that of the previous item
+	Outcome Outcome   `json:"outcome"`
+	Pieces  []Piece   `json:"pieces,omitempty"` // of the definition
+	Keys    *KeyEdits `json:"keys,omitzero"`
+}
+
+// Piece is a part of a merged definition: some tokens of a stored definition, or else a text. A token ends after a comma.
+type Piece struct {
+	Side Side   `json:"s,omitzero"`
+	From int    `json:"f,omitzero"`
+	To   int    `json:"t,omitzero"` // exclusive
+	Text string `json:"x,omitempty"`
+}
+
+// Side is one of the two environments of a promotion.
+type Side int
+
+const (
+	Source Side = 1
+	Target Side = 2
+)
 
 // Outcome is the reason why a promotion does not copy an item.
 type Outcome string

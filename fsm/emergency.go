@@ -36,7 +36,7 @@ func (e *Environment) AllowsInEmergency(c Command) bool {
 	if !ok {
 		return false
 	}
-	t.flag = definitionUnderCuts(put, it.Flag(), t.overrides, true).WithRanges(it.Flag())
+	t.flag = definitionUnderCuts(put, it.Flag(), t.overrides).WithRanges(it.Flag())
 	return (t.reducesExposureInEmergency(StateVersion) || t.movesUsersToLargestVariant(StateVersion)) &&
 		e.exposedDependent(StateVersion, []*itemEdit{t}) == ""
 }

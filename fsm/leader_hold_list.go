@@ -57,14 +57,6 @@ func (s *State) FlagsWrittenBy(e *Environment, c *Change) (keys []string) {
 	return sortedSet(keys)
 }
 
-// ScheduleHold returns the hold of a schedule, or nil. That includes an end date or an older schedule that a kill has stopped.
-func ScheduleHold(x model.Override) *model.PlanHold {
-	if x.Progress.Hold != nil || !isHalted(x) {
-		return x.Progress.Hold
-	}
-	return &model.PlanHold{Stop: x.Revision, Reason: "a kill has stopped it"}
-}
-
 // RolloutHold returns the hold of a rollout, or nil.
 func RolloutHold(r *model.Rollout) *model.PlanHold {
 	if w := r.HoldingWait(); w != nil {

@@ -92,6 +92,10 @@ func (r *release) deleteSchedules() {
 
 func (r *release) hasLevels() bool { return len(r.devEnv().Schedules()) > 0 }
 
+func (r *release) hasRecurringEffect() bool {
+	return slices.ContainsFunc(r.devEnv().Scheduled(), func(x model.Override) bool { return x.Schedule.Cron != "" && x.Effect != nil })
+}
+
 func (r *release) edit(percent int) {
 	r.mustApply(r.put(percent))
 	r.deleteSchedules()
@@ -188,7 +192,7 @@ func TestRaise_MovesUsersOnlyToTheRaisedVariant(t *testing.T) {
 			if !ok {
 				write = func(percent int) { r.plan(kind, percent, 1)() }
 			}
-			if r.hasLevels() && kind != "levels" && kind != "files" {
+			if r.hasLevels() && kind != "levels" && kind != "files" || r.hasRecurringEffect() && kind == "request" {
 				raise(0, r.applyFiles) // as the rejection advises
 			}
 			raise(rapid.IntRange(1, 10).Draw(rt, "by"), write)

@@ -89,11 +89,11 @@ func TestChange_ConflictsWithLaterSuspension(t *testing.T) {
 	n.mustApply(launchCommand(1))
 	earlier := n.openAndApprove(friday, launchCommand(2))
 	n.mustApply(fsm.KillRollouts{Scope: dev})
-	n.requireStopped(earlier, friday, "all rollouts")
-	n.mustApplyAsUser("bob", changeTransition(dev, earlier, fsm.ChangeActionApprove))
 	n.runDueChangeAt(friday, earlier, fsm.ChangeFailed)
 	require.Equal(t, "off", n.variantOfA())
 	n.runDueChangeAt(monday, n.openAndApprove(monday, launchCommand(100_000)), fsm.ChangeApplied)
+	require.Equal(t, "off", n.variantOfA(), "an edit does not resume it")
+	n.mustApply(fsm.SwitchSchedule{Scope: dev, Flag: "a", Running: true})
 	require.Equal(t, "on", n.variantOfA())
 }
 

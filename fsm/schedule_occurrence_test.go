@@ -34,12 +34,15 @@ func TestSetEnabled_EndsOpposingOccurrence(t *testing.T) {
 		"files": {model.ActionEnable, func(n *node) {
 			n.mustApply(enable)
 			n.mustApply(fsm.Batch{Scope: dev, Files: true, Commands: []fsm.Command{disable}})
+		}, "off"},
+		"files that repeat the definition": {model.ActionEnable, func(n *node) {
+			n.mustApply(fsm.Batch{Scope: dev, Files: true, Commands: []fsm.Command{disable}})
 		}, "on"},
 		"revert of the environment": {model.ActionEnable, func(n *node) {
 			to := n.devEnv().Revision()
 			n.mustApply(enable)
 			n.mustApply(devBatch(disable, fsm.Revert{Base: n.devEnv().DeclaredRevision(), To: to}))
-		}, "on"},
+		}, "off"},
 		"while suspended": {model.ActionEnable, func(n *node) {
 			n.mustApply(fsm.Kill{Scope: dev, Key: "a"})
 			n.mustApply(disable)

@@ -49,14 +49,15 @@ func TestScheduleWarnings_DescribeWhatHidesDefinition(t *testing.T) {
 	const (
 		keptOn  = ", because schedule ID keeps it enabled, contrary to its definition"
 		keptOff = ", because schedule ID keeps it disabled, contrary to its definition"
+		end     = "2100-01-01T00:00:00Z"
 		split   = `"off":"off","default":{"split":{"weights":[{"variant":"on","weight":25000},{"variant":"off","weight":75000}]}}`
 	)
 	enable, disable := operations.ScheduleRequest{Action: "ENABLE"}, operations.ScheduleRequest{Action: "DISABLE"}
 	setTo := func(value string) operations.ScheduleRequest {
-		return operations.ScheduleRequest{Action: "SET_VALUE", Value: new(evaluator.String(value))}
+		return operations.ScheduleRequest{Action: "SET_VALUE", Value: new(evaluator.String(value)), End: end}
 	}
-	window, ruleToOn := disable, setTo("on")
-	window.End, ruleToOn.Rule = "2100-01-01T00:00:00Z", "staff"
+	window, ruleToOn, endless := disable, setTo("on"), setTo("on")
+	window.End, ruleToOn.Rule, endless.End = end, "staff", ""
 	checkout := func(fields string) *evaluator.Flag { return checkoutFlagWith(t, fields) }
 	for name, c := range map[string]struct {
 		flag     *evaluator.Flag
@@ -74,13 +75,14 @@ func TestScheduleWarnings_DescribeWhatHidesDefinition(t *testing.T) {
 		"enabled with a split": {checkout(split), enable, "flag checkout serves 25% on, 75% off" + keptOn},
 		"same switch":          {checkout(checkoutServingOff), enable, ""},
 		"default": {checkout(checkoutServingOff), setTo("on"),
-			"the default of flag checkout serves on instead of off, because of schedule ID"},
+			"the default of flag checkout serves on instead of off, because of schedule ID, until " + end},
 		"rule": {checkout(checkoutServingOff + checkoutStaffRule), ruleToOn,
-			"rule staff of flag checkout serves on instead of off, because of schedule ID"},
+			"rule staff of flag checkout serves on instead of off, because of schedule ID, until " + end},
+		"it yields to edits":         {checkout(checkoutServingOff), endless, ""},
 		"same default":               {checkout(checkoutServingOff), setTo("off"), ""},
 		"default of a disabled flag": {checkout(checkoutDisabled), setTo("off"), ""},
 		"config": {decodeFlag(t, titleConfig), setTo("new"),
-			`config title serves "new" instead of "old", because of schedule ID`},
+			`config title serves "new" instead of "old", because of schedule ID, until ` + end},
 		"same value": {decodeFlag(t, titleConfig), setTo("old"), ""},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -134,7 +136,8 @@ func TestScheduleWarnings_AreLimitedToTen(t *testing.T) {
 		config := decodeFlag(t, titleConfig)
 		config.Key += strconv.Itoa(i)
 		f.putFlags(dev, config)
-		runScheduleNow(f, operations.ScheduleRequest{Flag: config.Key, Action: "SET_VALUE", Value: new(evaluator.String("new"))})
+		runScheduleNow(f, operations.ScheduleRequest{Flag: config.Key, Action: "SET_VALUE", Value: new(evaluator.String("new")),
+			End: "2100-01-01T00:00:00Z"})
 		config.Tags, configs = []string{"edited"}, append(configs, config)
 	}
 	warnings := scheduledWarnings(f)(f.Items.ImportConfigs(t.Context(), f.request(f.admin), dev, configs))
@@ -148,9 +151,7 @@ func TestScheduleWarnings_ForFlagFiles(t *testing.T) {
 	f.putFlags(dev, flag)
 	f.apply(fsm.PutSchedule{Scope: dev, Schedule: schedule})
 	flag.Tags = []string{"edited"}
-	require.Equal(t, []string{"the default of flag checkout serves 10% on, 90% off instead of off, because of a schedule from the flag " +
-		"files; to end that, remove the schedule from the flag files"},
-		scheduledWarnings(f)(f.Items.PutFlag(t.Context(), f.request(f.admin), dev, flag)))
+	require.Empty(t, scheduledWarnings(f)(f.Items.PutFlag(t.Context(), f.request(f.admin), dev, flag)), "it hides no edit")
 
 	manifest := func() *hoistv1.Manifest {
 		return &hoistv1.Manifest{Flags: [][]byte{flag.Canonical()}, Schedules: [][]byte{model.MustEncode(schedule)}, StatesSchedules: true}
@@ -184,29 +185,10 @@ func TestScheduleWarnings_ForFlagFiles(t *testing.T) {
 
 	killed := f.apply(fsm.KillRollouts{Scope: dev}).Revision
 	fileID := schedule.PublicID()
-	require.Equal(
-		t,
-		[]string{
-			fmt.Sprintf("schedule %[1]s is held since revision %[2]d; to resume it: hoist flag schedule resume %[1]s", fileID, killed),
-		},
-		diff(),
-	)
+	held := fmt.Sprintf("schedule %[1]s is held since revision %[2]d; to resume it: hoist flag schedule resume %[1]s", fileID, killed)
+	require.Equal(t, []string{held}, diff())
 	schedule.Levels[0].Weight = 20_000
-	resumes := []string{"this edit resumes schedule " + fileID + ", which is held because a kill has stopped it"}
-	require.Equal(t, resumes, diff())
-	require.Equal(t, resumes, scheduledWarnings(f)(apply(&hoistv1.WriteOptions{DryRun: true})))
-	f.apply(fsm.SetPolicy{Scope: dev, Policy: model.Policy{RequiredApprovals: new(1)}})
-	proposed, err := apply(&hoistv1.WriteOptions{ChangeTitle: "Raise"})
-	require.Equal(t, resumes, scheduledWarnings(f)(proposed, err))
-	_, reviewed := f.Changes.Review(t.Context(), f.viewChange(proposed.GetChangeId(), nil))
-	require.Contains(t, reviewed.Strings(), "scheduled: "+resumes[0])
-	change, _ := f.env(dev).Change(proposed.GetChangeId())
-	require.Equal(
-		t,
-		resumes,
-		scheduledWarnings(f)(f.Changes.Transition(t.Context(), f.request(f.caller("approver", model.RoleAdmin)), operations.FindChange,
-			fsm.TransitionChange{ID: change.ID, Hash: change.Hash, Action: fsm.ChangeActionApprove})),
-	)
+	require.Equal(t, []string{held}, diff(), "an edit does not resume it")
 }
 
 func TestScheduleWarnings_OmitSchedulesThatHideNothing(t *testing.T) {

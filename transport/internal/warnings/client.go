@@ -129,8 +129,7 @@ func (checker *Checker) Review(ctx context.Context, preview *changereview.Previe
 			ID:     c.ID,
 			Action: fsm.ChangeActionApply,
 		}
-		notes := scheduleNotesOf(state, apply)
-		warnings = slices.Concat(undoWarnings(state.UndoRisksOf(apply)), OfSeveralKills(env, c.Commands()), notes.resumed)
+		warnings = slices.Concat(undoWarnings(state.UndoRisksOf(apply)), OfSeveralKills(env, c.Commands()))
 	}
 	warnings = append(previewDriftWarnings(preview, maxReviewedDrift), warnings...)
 	warnings = slices.Concat(

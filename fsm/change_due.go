@@ -31,9 +31,14 @@ func (e *Environment) NextChange() (next DueChange, ok bool) {
 // HoldingFreeze returns the freeze until whose end a scheduled change request waits, or nil. The freeze of a flag holds the requests that
 // write the flag or one of its dependencies. A request that only kills is never held, and a promotion fails instead.
 func (e *Environment) HoldingFreeze(c *Change) *model.Frozen {
-	if len(e.freezes) == 0 || c.Kind != ChangeEdit || c.Status != ChangeScheduled || allKillFlags(c.Commands()) {
+	if c.Kind != ChangeEdit || c.Status != ChangeScheduled || allKillFlags(c.Commands()) {
 		return nil
 	}
+	return e.FreezeOf(c)
+}
+
+// FreezeOf returns the freeze of the environment, or of a flag that a change request affects. It returns nil if there is none.
+func (e *Environment) FreezeOf(c *Change) *model.Frozen {
 	var affected []string
 	for _, f := range e.freezes {
 		if f.Of != model.OfFlag {

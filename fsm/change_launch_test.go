@@ -146,8 +146,7 @@ func TestLaunchApproval_ChangeAfterApprovalConflicts(t *testing.T) {
 			return n, request, func() {
 				n.transitionAsController(id, model.RolloutActionRollback)
 				n.requireStopped(request, 0, "was stopped")
-				n.mustApplyAsUser("bob", changeTransition(dev, request, fsm.ChangeActionApprove))
-				n.mustApplyAsUser("cy", changeTransition(dev, request, fsm.ChangeActionApprove))
+				n.applyViaApprovedRequest(fsm.ResumeChange{ID: request, Stop: n.store.State().Index()})
 			}
 		},
 		"failed metric before promote-full": func(t *testing.T) (*node, string, func()) {

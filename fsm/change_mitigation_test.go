@@ -9,6 +9,7 @@ import (
 	"github.com/hoistflags/hoist/evaluator"
 	"github.com/hoistflags/hoist/fsm"
 	"github.com/hoistflags/hoist/fsm/model"
+	"github.com/hoistflags/hoist/fsm/replay/stateversion"
 )
 
 const holdAtTenPercent = `[{"setWeight":10},{"hold":{}}]`
@@ -17,14 +18,27 @@ const holdAtTenPercent = `[{"setWeight":10},{"hold":{}}]`
 func (n *node) requireStopped(id string, startAt int64, reason string) {
 	n.t.Helper()
 	c := n.changeRequest(dev, id)
-	require.Contains(n.t, []fsm.ChangeStatus{fsm.ChangePending, fsm.ChangeValidated}, c.Status)
-	require.Empty(n.t, c.Approvals)
+	if n.store.State().ClusterVersion() >= stateversion.LastingHolds {
+		require.True(n.t, c.IsHeld())
+		n.requireRejected(model.KindState, fsm.TransitionChange{Scope: dev, ID: id, Action: fsm.ChangeActionApply})
+	} else {
+		require.Contains(n.t, []fsm.ChangeStatus{fsm.ChangePending, fsm.ChangeValidated}, c.Status)
+		require.Empty(n.t, c.Approvals)
+	}
 	require.Zero(n.t, c.NotBefore)
 	require.Equal(n.t, startAt, c.StartAt)
 	last := c.Events[len(c.Events)-1]
 	require.EqualValues(n.t, "hold", last.Action)
 	require.Contains(n.t, last.Comment, reason)
 	n.reloadFromSnapshot()
+}
+
+// resumeChange resumes a request that must be held.
+func (n *node) resumeChange(id string) {
+	n.t.Helper()
+	c := n.changeRequest(dev, id)
+	require.True(n.t, c.IsHeld())
+	n.mustApply(fsm.ResumeChange{Scope: dev, ID: id, Stop: c.Hold.Stop})
 }
 
 // The flag is at 25 %, and was at 10 %. Monday's requests raise it, lower it and disable it.
@@ -65,7 +79,7 @@ func TestMitigation_StopsAllRequestsButReductions(t *testing.T) {
 			mitigation(n, guard)
 			n.requireStopped(raise, monday, reason)
 			n.requireStopped(unscheduled, 0, reason)
-			n.requireProposalRejected(model.KindConflict, n.proposalFrom(userActor("bob"), reviewed))
+			require.NoError(t, n.apply(n.proposalFrom(userActor("cy"), reviewed)).Err) // an approval does not end the hold
 			n.runDueChangeAt(monday, other, fsm.ChangeApplied)
 			require.Error(t, n.runDueChange(dev, raise).Err)
 			n.runDueChangeAt(monday+1000, lower, fsm.ChangeApplied)
@@ -113,7 +127,7 @@ func TestMitigation_KeepsReductionThatWasMadeBeforeOtherEdits(t *testing.T) {
 	}
 }
 
-func TestMitigation_RollbackStopsRequestsAndPromotionsUntilTheyAreApprovedAgain(t *testing.T) {
+func TestMitigation_RollbackStopsRequestsAndPromotionsUntilTheyAreResumed(t *testing.T) {
 	n := nodeRequiringOneApproval(t)
 	n.putFlags(flagServingOff("f"))
 	n.mustApply(fsm.SetPolicy{Scope: dev, Policy: model.Policy{AllowFrom: &[]string{"staging"}}})
@@ -129,7 +143,7 @@ func TestMitigation_RollbackStopsRequestsAndPromotionsUntilTheyAreApprovedAgain(
 	n.transitionAsController(id, model.RolloutActionRollback)
 	n.requireStopped(request, friday, "was stopped")
 	n.requireStopped(promotion, monday, "was stopped")
-	n.mustApplyAsUser("bob", changeTransition(dev, promotion, fsm.ChangeActionApprove))
+	n.resumeChange(promotion)
 	n.runDueChangeAt(monday, promotion, fsm.ChangeCompleted)
 }
 
@@ -139,7 +153,7 @@ func TestMitigation_UnschedulesRequestThatNeedsNoApproval(t *testing.T) {
 	id := n.openAndApprove(friday, putFlagCommand(t, flagServingOn("f", "")))
 	n.transitionAsController(n.startRollout(planForFlagF(t, holdAtTenPercent)), model.RolloutActionRollback)
 	n.requireStopped(id, friday, "was stopped")
-	n.mustApply(scheduleChangeInMillisCommand(n, dev, id, friday-n.now))
+	n.resumeChange(id)
 	n.runDueChangeAt(friday, id, fsm.ChangeApplied)
 	require.Equal(t, "on", n.evaluateForUser1("f").Variant)
 }

@@ -2,6 +2,7 @@ package fsm_test
 
 import (
 	"fmt"
+	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -72,12 +73,16 @@ func TestOutdatedChange_OnlyRelatedEditsResetApprovals(t *testing.T) {
 				require.Equal(t, n.store.State().Index(), n.devEnv().DeclaredRevision())
 			}
 			requireSameStateAfterReload(t, n)
+			events := n.changeRequest(dev, id).Events
+			if strings.HasSuffix(name, "able of a dependent") { // the disable has held the request, which gives that flag to more users
+				n.resumeChange(id)
+			}
 			if change := n.changeRequest(dev, id); c.cause == "" {
 				require.Equal(t, fsm.ChangeScheduled, change.Status)
 			} else {
 				require.Equal(t, fsm.ChangePending, change.Status)
 				require.Empty(t, change.Approvals)
-				require.Contains(t, change.Events[len(change.Events)-1].Comment, c.cause)
+				require.Contains(t, events[len(events)-1].Comment, c.cause)
 				require.Contains(t, n.requireProposalRejected(model.KindConflict, n.proposalFrom(userActor("bob"), approval)).Detail,
 					c.cause)
 				n.mustApplyAsUser("bob", changeTransition(dev, id, fsm.ChangeActionApprove))

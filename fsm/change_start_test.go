@@ -8,6 +8,7 @@ import (
 
 	"github.com/hoistflags/hoist/fsm"
 	"github.com/hoistflags/hoist/fsm/model"
+	"github.com/hoistflags/hoist/fsm/replay/stateversion"
 )
 
 // nodeWithLaunchProposedForMonday returns a node, and the ID of ann's pending request that enables the flag sale.
@@ -184,8 +185,8 @@ func TestScheduleChange_EarlierStartCountsTowardsTheLimitOfEditors(t *testing.T)
 	require.Equal(t, monday-100*60_000, n.changeRequest(dev, id).StartAt)
 }
 
-func TestAutoApply_LastApprovalMakesTheRequestDue(t *testing.T) {
-	n := newNode(t)
+func TestAutoApply_LastApprovalMakesTheRequestDueInVersion13(t *testing.T) {
+	n := nodeOfVersion(t, stateversion.ImmediateApply-1)
 	n.protectDevWithTwoLaunchApprovals()
 	commands := []fsm.Command{putFlagCommand(t, flagServingOn("new", ""))}
 	id := n.openChangeAsUser("ann", dev, fsm.OpenChange{Scope: dev, Title: "t", AutoApply: true, Commands: commands})
@@ -222,7 +223,7 @@ func TestAutoApply_ExcludesAStartTime(t *testing.T) {
 }
 
 func TestAutoApply_StartTimePostponesARequestThatIsDue(t *testing.T) {
-	n := newNode(t)
+	n := nodeOfVersion(t, stateversion.ImmediateApply-1)
 	commands := []fsm.Command{putFlagCommand(t, flagServingOn("new", ""))}
 	id := n.openChangeAsUser("ann", dev, fsm.OpenChange{Scope: dev, Title: "t", AutoApply: true, Commands: commands})
 	require.Equal(t, n.now, n.changeRequest(dev, id).NotBefore, "it needs no approval")

@@ -91,6 +91,7 @@ func commandDescriptors() []*commandDescriptor {
 		&evaluateGatesDescriptor,
 		&killRolloutsDescriptor,
 		&holdPlansDescriptor,
+		&resumeChangeDescriptor,
 		&freezeDescriptor,
 		&unfreezeDescriptor,
 		&putScheduleDescriptor,

@@ -57,7 +57,7 @@ func zeroCommand(t *testing.T, r *commandDescriptor) (c Command, name string) {
 // Reports what a new command for change requests lacks.
 func TestCommands_DeclareHowRequestsTreatThem(t *testing.T) {
 	editsNoDefinition := []string{"Kill", "Unkill", "StartRollout", "TransitionRollout", "TransitionExperiment", "PutRoute", "DeleteRoute",
-		"PutSchedule", "DropSchedule", "SwitchSchedule", "PutTemplate", "DeleteTemplate"}
+		"PutSchedule", "DropSchedule", "SwitchSchedule", "PutTemplate", "DeleteTemplate", "ResumeChange"}
 	undoesWrites := []string{"Restore", "Revert"}
 	mentions := func(file, name string) bool {
 		source, err := os.ReadFile(file)

@@ -301,6 +301,9 @@ func TestVerdict_IsOutdatedByAWriteToWhatItRead(t *testing.T) {
 				require.ErrorIs(t, n.requireProposalRejected(model.KindConflict, p), verdict.ErrOutdated)
 				p.Verdict = nil // the harness finds a new verdict, for the same request ID
 			}
+			if name == "kill of the item" {
+				n.resumeChange(id)
+			}
 			require.NoError(t, n.apply(p).Err)
 			require.Equal(t, fsm.ChangeApplied, n.changeRequest(dev, id).Status)
 		})

@@ -182,6 +182,25 @@ func (drop DropSchedule) diff(_ *Environment, d *CommandDiff) {
 	d.Action = actionDelete
 }
 
+func (c ResumeChange) diff(e *Environment, d *CommandDiff) {
+	d.Lines = []string{"it is resumed"}
+	if held, exists := e.Change(c.ID); exists {
+		d.Lines = []string{held.describeResume()}
+	}
+}
+
+// describeResume tells an approver what the resume of the request permits.
+func (c *Change) describeResume() string {
+	name := fmt.Sprintf("request %q", c.Title)
+	if c.Kind == ChangePromotion {
+		name = "the promotion from " + c.Promotion.Source
+	}
+	if c.StartTime() == 0 {
+		return name + " is resumed, so it can be applied"
+	}
+	return name + " is resumed, so it can run from " + timeText(c.StartTime())
+}
+
 func (sw SwitchSchedule) diff(_ *Environment, d *CommandDiff) {
 	d.setSchedule(sw.Flag, sw.Rule)
 	d.Lines = []string{sw.ID + ifElse(sw.Running, " resumes", " pauses")}

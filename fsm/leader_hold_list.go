@@ -31,7 +31,7 @@ func (s *State) HeldPlans(e *Environment) (plans []HeldPlan) {
 		return true
 	})
 	for _, c := range registryGetAll(&e.changes, e.changes.openIDs) {
-		if c.Hold.AwaitsResume() {
+		if c.IsHeld() {
 			kind := ifElse(c.Kind == ChangePromotion, "promotion", "request")
 			plans = append(plans, HeldPlan{Kind: kind, ID: c.ID, Title: c.Title, Flags: s.FlagsWrittenBy(e, c), Hold: c.Hold})
 		}
@@ -65,12 +65,18 @@ func RolloutHold(r *model.Rollout) *model.PlanHold {
 	return nil
 }
 
-// ResolvingEdit returns the edit after which the values of a request win its conflicts with later writes. It returns nil if the request has
-// no such conflict, and fails if it has a conflict of another kind.
-func (e *Environment) ResolvingEdit(c *Change) (Command, error) {
+// killPath names the kill that an unkill ends, in the format of Change.Named.
+func killPath(unkill Command) string { return nodeOf(unkill) + "/kill" }
+
+// ResolvingEdit returns the edit after which the values of a request win its conflicts with later writes, and which discards its approvals.
+// It returns nil if the request has no such conflict, unless needsApproval is set. It fails if it has a conflict of another kind.
+func (e *Environment) ResolvingEdit(c *Change, needsApproval bool) (Command, error) {
 	var paths []string
 	for _, command := range c.Commands() {
 		t := command.target()
+		if command.Verb() == verbUnkill && e.killedAfter(t.Key, c.Base) != nil {
+			paths = append(paths, killPath(command))
+		}
 		if !c.merges() || !e.isDecidedByMerge(command) || !isEditedAfter(e.versions(t.Object, t.Key), c.Base, command) {
 			continue
 		}
@@ -79,7 +85,7 @@ func (e *Environment) ResolvingEdit(c *Change) (Command, error) {
 			paths = append(paths, nodeOf(command)+"/"+conflict.Path)
 		}
 	}
-	if len(paths) == 0 {
+	if len(paths) == 0 && !needsApproval {
 		return nil, nil
 	}
 	edit := EditChange{Scope: model.Scope{Tenant: e.tenant, Environment: e.key}, ID: c.ID, Named: paths}

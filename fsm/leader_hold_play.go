@@ -16,46 +16,39 @@ import (
 type stopPlay struct {
 	state *State
 	flag  string
+	nodes []string // the flag, and the segments and prerequisites whose plans are played too
 	stop  possibleStop
 	write *WriteEffect
 
 	taken       []string // variants
 	takesValues bool     // a step may not change a value either
 
-	fork      *Fork                     // runs the requests
-	scheduled map[string]model.Override // by owner, the schedules whose steps have run
+	fork      *Fork                         // runs the requests; nil if the stop has taken nothing
+	scheduled map[scheduleID]model.Override // the schedules whose steps have run
 }
+
+// scheduleID identifies a schedule among those of several flags.
+type scheduleID struct{ flag, owner string }
 
 // newStopPlay returns the play of a write, unless the history no longer has the flag before and after it.
 func (s *State) newStopPlay(flag string, stop possibleStop, w *WriteEffect) (_ *stopPlay, ok bool) {
-	isOverflow := stop.Kind == stopOverflow
-	if isOverflow && w.After.revision != latestRevision || !w.Before.hasHistoryOf(flag) || !w.After.hasHistoryOf(flag) {
+	if stop.Kind == stopOverflow && w.After.revision != latestRevision { // it stands for writes that are unknown
 		return nil, false
 	}
-	p := &stopPlay{state: s, flag: flag, stop: stop, write: w, taken: stop.Variants, scheduled: map[string]model.Override{}}
-	was, is := w.Before.Flag(flag).Definition, w.After.Flag(flag).Definition
-	if was == nil || is == nil {
+	if !w.Before.hasHistoryOf(flag) || !w.After.hasHistoryOf(flag) {
 		return nil, false
 	}
-	isOwn := stop.Node == nodeName(model.ObjectFlag, flag)
-	isConfig := is.Kind == evaluator.KindConfig
-	p.takesValues = isOwn && stop.Kind == stopRevert && changesValues(was, is) ||
-		isConfig && (isOverflow || stop.Kind != stopEdit && stop.Kind != stopRevert)
-	if p.takesValues || isOverflow || isOwn && slices.Contains([]stopKind{stopKill, stopDisable, stopAllRollouts, stopFailure}, stop.Kind) {
-		for _, v := range is.Variants {
-			p.taken = append(slices.Clip(p.taken), v.Key)
-		}
-	} else {
-		p.taken = slices.Concat(p.taken, p.lostVariants())
+	if w.Before.Flag(flag).Definition == nil || w.After.Flag(flag).Definition == nil {
+		return nil, false
 	}
-	p.taken = slices.DeleteFunc(
-		slices.Clone(p.taken),
-		func(variant string) bool { return variant == "" || flagrule.HasOffValue(is, variant) },
-	)
+	p := &stopPlay{state: s, flag: flag, nodes: s.decidingNodes(w.After.env, flag), stop: stop, write: w,
+		scheduled: map[scheduleID]model.Override{}}
+	p.takesValues = p.stopTakesValues()
+	p.taken = p.takenVariants()
 	if len(p.taken) == 0 && !p.takesValues {
 		return p, true
 	}
-	p.fork, ok = s.fork(w.After, s.now, []string{nodeName(model.ObjectFlag, flag)}, nil)
+	p.fork, ok = s.fork(w.After, s.now, p.nodes, nil)
 	if !ok {
 		return nil, false
 	}
@@ -63,6 +56,45 @@ func (s *State) newStopPlay(flag string, stop possibleStop, w *WriteEffect) (_ *
 	env.freezes = nil // a freeze only delays a step
 	p.fork.state.replaceEnvironment(env)
 	return p, p.fork.Remove(flag, model.OwnerKill) == nil
+}
+
+// isOwnStop reports whether the stop has written the flag itself, and not a segment or a prerequisite.
+func (p *stopPlay) isOwnStop() bool { return p.stop.Node == nodeName(model.ObjectFlag, p.flag) }
+
+// stopTakesValues reports whether the stop has withdrawn a value, so that any planned value may repeat the fault.
+func (p *stopPlay) stopTakesValues() bool {
+	was, is := p.write.Before.Flag(p.flag).Definition, p.write.After.Flag(p.flag).Definition
+	switch p.stop.Kind {
+	case stopEdit: // a new value is daily work
+		return false
+	case stopRevert:
+		return p.isOwnStop() && changesValues(was, is)
+	}
+	return is.Kind == evaluator.KindConfig // it has no off variant, so its stops return to another value
+}
+
+// takesEveryVariant reports whether the stop also takes the variants that no user had yet.
+func (p *stopPlay) takesEveryVariant() bool {
+	switch p.stop.Kind {
+	case stopOverflow: // what it has taken is unknown
+		return true
+	case stopKill, stopDisable, stopAllRollouts, stopFailure: // they concern the whole feature, so they also stop its launch
+		return p.isOwnStop()
+	}
+	return false
+}
+
+// takenVariants returns the variants that no plan may give to more users.
+func (p *stopPlay) takenVariants() []string {
+	flag, variants := p.write.After.Flag(p.flag).Definition, slices.Clone(p.stop.Variants)
+	if p.takesValues || p.takesEveryVariant() {
+		for _, v := range flag.Variants {
+			variants = append(variants, v.Key)
+		}
+	} else {
+		variants = append(variants, p.lostVariants()...)
+	}
+	return slices.DeleteFunc(variants, func(variant string) bool { return variant == "" || flagrule.HasOffValue(flag, variant) })
 }
 
 // hasHistoryOf reports whether a view knows a flag and everything that it depends on.
@@ -89,10 +121,10 @@ func (v *EnvironmentView) hasHistoryOf(flag string) bool {
 // lostVariants returns the variants that the write has taken from any user who is not listed by key. Earlier kills are ignored.
 func (p *stopPlay) lostVariants() []string {
 	before := servedDefinitions{
-		p.write.Before,
+		playState{view: p.write.Before},
 		func(_ string, s FlagState) *evaluator.Flag { return s.withoutTargets().apartFromKills(true) },
 	}
-	after := servedDefinitions{p.write.After, func(key string, s FlagState) *evaluator.Flag {
+	after := servedDefinitions{p.left(), func(key string, s FlagState) *evaluator.Flag {
 		if model.Killed(s.Overrides) && !model.Killed(p.write.Before.Flag(key).Overrides) {
 			return model.Effective(s.Definition, s.Overrides)
 		}
@@ -105,29 +137,6 @@ func (p *stopPlay) lostVariants() []string {
 func (p *stopPlay) hasDisabled(key string) bool {
 	was, is := p.write.Before.Flag(key).Definition, p.write.After.Flag(key).Definition
 	return was != nil && is != nil && was.Enabled && !is.Enabled
-}
-
-// servedDefinitions implements exposure.Definitions for a view. serve converts the state of an existing flag.
-type servedDefinitions struct {
-	view  *EnvironmentView
-	serve func(key string, s FlagState) *evaluator.Flag
-}
-
-func (d servedDefinitions) Flag(key string) *evaluator.Flag {
-	s := d.view.Flag(key)
-	if s.Definition == nil {
-		return nil
-	}
-	f := d.serve(key, s)
-	return ifElse(f.Archived, nil, f)
-}
-
-func (d servedDefinitions) SegmentRules(key string) []evaluator.SegmentRule {
-	rules := d.view.segmentRules(key)
-	if rules == nil {
-		return nil
-	}
-	return mustDecode(evaluator.SegmentOf(slices.Concat([]byte(`{"key":`), mustEncode(key), rules))).Rules
 }
 
 // heldSteps plays the steps in the order of their times, without the held ones, and returns those.
@@ -154,16 +163,22 @@ func (p *stopPlay) heldSteps(plans []*flagPlan) map[*flagPlan][]int {
 		case plan.request != nil:
 			isHeld = p.playRequest(plan.request)
 		case plan.rollout != nil:
-			isHeld = p.gives(p.write.After.Flag(p.flag), afterRollout(p.played(p.fork), plan.rollout))
-		default: // a window that has not started has nothing to end
-			isHeld = len(held[plan]) > 0 && plan.override.Schedule.End != "" && !plan.override.Progress.On ||
-				p.playSchedule(plan.override, step.index)
+			isHeld = p.gives(p.left(), p.played(p.fork).afterRollout(plan.rollout))
+		case len(held[plan]) > 0 && plan.isWindowAhead(): // its start is held, so it has nothing to end
+			isHeld = true
+		default:
+			isHeld = p.playSchedule(plan.override, step.index)
 		}
 		if isHeld {
 			held[step.plan] = append(held[step.plan], step.index)
 		}
 	}
 	return held
+}
+
+// isWindowAhead reports whether a schedule has an end, and has not started.
+func (p *flagPlan) isWindowAhead() bool {
+	return p.override.Schedule.End != "" && !p.override.Progress.On
 }
 
 // playedAt returns the instant by which a step is ordered. The end of a window that has not started follows its start at once, so that the
@@ -174,19 +189,24 @@ func (p *flagPlan) playedAt(step int) string {
 		return model.Instant(p.request.StartTime())
 	case p.rollout != nil:
 		return ""
-	case x.Schedule.End != "" && !x.Progress.On:
+	case p.isWindowAhead():
 		return x.StepTime(p.steps[0])
 	}
 	return p.override.StepTime(step)
 }
 
-// played returns the state of the flag in a fork, with the steps of schedules that have run.
-func (p *stopPlay) played(fork *Fork) FlagState {
-	env := fork.Environment()
-	s := FlagState{Definition: env.storedFlag(p.flag), Overrides: slices.Clone(env.Overrides(p.flag))}
-	for i, x := range s.Overrides {
-		if run, ok := p.scheduled[x.Owner]; ok && x.Schedule.Equal(run.Schedule) {
-			s.Overrides[i] = run
+// left returns what the stop has left.
+func (p *stopPlay) left() playState { return playState{view: p.write.After} }
+
+// played returns the state of a fork, with the steps of schedules that have run.
+func (p *stopPlay) played(fork *Fork) playState {
+	s := playState{view: &EnvironmentView{env: fork.Environment(), revision: latestRevision}}
+	for id, run := range p.scheduled {
+		flag := s.flag(id.flag)
+		if at := slices.IndexFunc(flag.Overrides, ownedBy(id.owner)); at >= 0 && flag.Overrides[at].Schedule.Equal(run.Schedule) {
+			flag.Overrides = slices.Clone(flag.Overrides)
+			flag.Overrides[at] = run
+			s = s.with(id.flag, flag)
 		}
 	}
 	return s
@@ -194,15 +214,15 @@ func (p *stopPlay) played(fork *Fork) FlagState {
 
 // playSchedule reports whether the step of a schedule is held, and otherwise runs it.
 func (p *stopPlay) playSchedule(x model.Override, step int) (isHeld bool) {
-	next := afterScheduleStep(p.played(p.fork), x, step)
+	next := p.played(p.fork).afterScheduleStep(x, step)
 	endsValue := x.Schedule.Value != nil && x.Schedule.End != "" && step == model.StepEnd
-	if !endsValue && p.gives(p.write.After.Flag(p.flag), next) {
+	if !endsValue && p.gives(p.left(), next) {
 		return true
 	}
 	if x.Schedule.Cron == "" { // the runs of recurring schedules alternate, so none of them lasts
-		for _, run := range selectOverrides(next.Overrides, func(x model.Override) bool { return x.Schedule != nil }) {
-			if run.Controls == x.Controls {
-				p.scheduled[run.Owner] = run
+		for _, run := range next.flag(x.Flag).Overrides {
+			if run.Schedule != nil && run.Controls == x.Controls {
+				p.scheduled[scheduleID{x.Flag, run.Owner}] = run
 			}
 		}
 	}
@@ -211,8 +231,7 @@ func (p *stopPlay) playSchedule(x model.Override, step int) (isHeld bool) {
 
 // playRequest reports whether a request or promotion is held, and otherwise runs it. Its values win every conflict.
 func (p *stopPlay) playRequest(c *Change) (isHeld bool) {
-	endsKill := func(command Command) bool { return command.Verb() == verbUnkill && command.target().Key == p.flag }
-	if p.stop.Kind == stopKill && slices.ContainsFunc(c.Commands(), endsKill) {
+	if p.stop.Kind == stopKill && c.hasCommand(verbUnkill, p.flag) { // the comparisons ignore kills
 		return true
 	}
 	if c.Kind == ChangePromotion && p.state.Stale(p.write.After.env, c) { // a merge would leave the stopped flag out
@@ -221,81 +240,137 @@ func (p *stopPlay) playRequest(c *Change) (isHeld bool) {
 		c.Promotion.Force, c.Promotion.Validation = true, nil
 	}
 	fork := *p.fork
-	if err := fork.applyRequest(c); err != nil {
+	if err := fork.applyRequest(c); err != nil { // its effect is unknown, so only an end is safe
 		return !c.IsEnd(p.fork.Environment())
 	}
-	left, was, is := p.write.After.Flag(p.flag), p.played(p.fork), p.played(&fork)
-	if is.Definition == nil {
+	was, is := p.played(p.fork), p.played(&fork)
+	if is.flag(p.flag).Definition == nil {
 		return false
 	}
-	if p.gives(left, is) || p.gives(FlagState{Definition: was.Definition}, FlagState{Definition: is.Definition}) { // a schedule can hide it
+	left := p.left()
+	grown, shrunk := p.segmentsWithOtherKeys(p.fork.Environment(), fork.Environment())
+	is.ownKeys, was.ownKeys = ownKeys{"added to", grown}, ownKeys{"removed from", shrunk}
+	left.ownKeys = was.ownKeys
+	switch {
+	case p.gives(left, is):
+		return true
+	case p.gives(p.withoutOverrides(was), p.withoutOverrides(is)): // a schedule hides the raise only until it ends
+		return true
+	case p.startsGivingPlan(was, is):
 		return true
 	}
-	for _, x := range selectOverrides(is.Overrides, fork.Environment().isPlan) {
-		id, _ := rolloutOf(x)
-		at := slices.IndexFunc(was.Overrides, ownedBy(x.Owner))
-		if r, isRollout := fork.Environment().Rollout(id); isRollout {
-			earlier, existed := p.fork.Environment().Rollout(id)
-			isHeld = isHeld || (!existed || earlier.Seq != r.Seq) && p.gives(left, afterRollout(is, r))
-		} else if at < 0 || !was.Overrides[at].Schedule.Equal(x.Schedule) || was.Overrides[at].Progress.State != x.Progress.State {
-			isHeld = isHeld || x.Progress.State == "" &&
-				slices.ContainsFunc(x.PendingSteps(), func(step int) bool { return p.gives(left, afterScheduleStep(is, x, step)) })
-		}
-	}
-	if !isHeld && c.StartTime() != 0 { // any other request is applied at an unknown time
+	if c.StartTime() != 0 && !c.IsHeld() { // any other request is applied at an unknown time
 		p.fork = &fork
 	}
-	return isHeld
+	return false
 }
 
-// afterRollout returns the state of a flag once a rollout has completed.
-func afterRollout(s FlagState, r *model.Rollout) FlagState {
-	return FlagState{Definition: r.Completed(s.Definition), Overrides: slices.DeleteFunc(slices.Clone(s.Overrides), ownedBy(r.Owner()))}
-}
-
-// afterScheduleStep returns the state of a flag once a step of one of its schedules has run. A permanent run counts as an override.
-func afterScheduleStep(s FlagState, x model.Override, step int) FlagState {
-	p := model.Progress{On: x.Schedule.End == "" || step != model.StepEnd, Reached: step + 1, Split: x.Progress.Split}
-	if !x.Schedule.Declared() && setsVariants(x.Schedule) {
-		p.Split = predecessorSplit(s.Definition, s.Overrides, x.Controls)
-	}
-	s.Overrides = slices.Clone(s.Overrides)
-	for i, other := range s.Overrides {
-		switch {
-		case other.Owner == x.Owner:
-			s.Overrides[i].Progress, s.Overrides[i].Effect = &p, x.Schedule.EffectAt(&p)
-		case p.On && other.Schedule != nil && !other.Schedule.Declared() && other.Controls == x.Controls:
-			ended := *other.Progress
-			ended.On = false
-			s.Overrides[i].Progress, s.Overrides[i].Effect = &ended, nil
+// startsGivingPlan reports whether a request has started or resumed a rollout or a schedule that would be held.
+func (p *stopPlay) startsGivingPlan(was, is playState) bool {
+	for _, key := range p.flagKeys() {
+		earlier := was.flag(key).Overrides
+		for _, x := range selectOverrides(is.flag(key).Overrides, is.view.env.isPlan) {
+			id, _ := rolloutOf(x)
+			if r, isRollout := is.view.env.Rollout(id); isRollout {
+				old, existed := was.view.env.Rollout(id)
+				if isUntouched := existed && old.Seq == r.Seq; !isUntouched && p.gives(p.left(), is.afterRollout(r)) {
+					return true
+				}
+				continue
+			}
+			isUntouched := slices.ContainsFunc(earlier, func(old model.Override) bool {
+				return old.Owner == x.Owner && old.Schedule.Equal(x.Schedule) && old.Progress.State == x.Progress.State
+			})
+			if isUntouched || x.Progress.State != "" { // it is played as a plan of its own, or does not run
+				continue
+			}
+			if slices.ContainsFunc(x.PendingSteps(), func(step int) bool { return p.gives(p.left(), is.afterScheduleStep(x, step)) }) {
+				return true
+			}
 		}
+	}
+	return false
+}
+
+// flagKeys returns the flag and its prerequisites.
+func (p *stopPlay) flagKeys() (keys []string) {
+	for _, node := range p.nodes {
+		if key, isFlag := flagKey(node); isFlag {
+			keys = append(keys, key)
+		}
+	}
+	return keys
+}
+
+// withoutOverrides returns a state in which the flag and its prerequisites serve their definitions.
+func (p *stopPlay) withoutOverrides(s playState) playState {
+	for _, key := range p.flagKeys() {
+		s = s.with(key, FlagState{Definition: s.flag(key).Definition})
 	}
 	return s
 }
 
-// gives reports whether one state of the flag gives a user something that the stop has taken, and that the user lacks in another state. It
-// compares them without kills, and once more as if the flag were enabled, and the stop had disabled nothing.
-func (p *stopPlay) gives(from, to FlagState) bool {
+// segmentsWithOtherKeys returns the segments of the flag whose lists have more members after a request, and those that have fewer.
+func (p *stopPlay) segmentsWithOtherKeys(before, after *Environment) (grown, shrunk []string) {
+	for _, node := range p.nodes {
+		kind, key := splitNode(node)
+		old, existed := before.item(kind, key)
+		now, exists := after.item(kind, key)
+		if kind != model.ObjectSegment || !existed || !exists || old == now {
+			continue
+		}
+		was, is := old.segmentRecord().Segment(), now.segmentRecord().Segment()
+		if listsOtherMembers(is, was) {
+			grown = append(grown, key)
+		}
+		if listsOtherMembers(was, is) {
+			shrunk = append(shrunk, key)
+		}
+	}
+	return grown, shrunk
+}
+
+// listsOtherMembers reports whether the lists of a segment admit a user whom those of another version do not.
+func listsOtherMembers(segment, other *evaluator.Segment) bool {
+	hasOtherKeys := func(keys, others []string) bool {
+		common := commonKeys(keys, others)
+		return slices.ContainsFunc(keys, func(key string) bool { return !common[key] })
+	}
+	return segment.By != other.By || hasOtherKeys(segment.Include, other.Include) || hasOtherKeys(other.Exclude, segment.Exclude)
+}
+
+// gives reports whether one state gives a user something that the stop has taken, and that the user lacks in another state. It compares
+// them without kills, and once more as if the flag were enabled, and the stop had disabled nothing.
+func (p *stopPlay) gives(from, to playState) bool {
 	asLeft := func(key string, s FlagState) *evaluator.Flag { return s.apartFromKills(!p.hasDisabled(key)) }
-	if p.takesValues && changesValues(asLeft(p.flag, from), asLeft(p.flag, to)) {
+	if p.takesValues && changesValues(asLeft(p.flag, from.flag(p.flag)), asLeft(p.flag, to.flag(p.flag))) {
 		return true
 	}
 	for _, serve := range []func(string, FlagState) *evaluator.Flag{asLeft, p.switchedBack} {
-		with := func(own FlagState) servedDefinitions {
-			return servedDefinitions{p.write.After, func(key string, s FlagState) *evaluator.Flag {
-				return serve(key, ifElse(key == p.flag, own, s))
-			}}
+		was, is := servedDefinitions{from, serve}, servedDefinitions{to, serve}
+		if p.onlyReduces(was, is) { // the quick comparison also spares the reductions of a flag that is too complex for exact moves
+			continue
 		}
-		// The quick comparison also spares the reductions of a flag that is too complex for exact moves.
-		if !flagrule.OnlyMovesUsersOff(StateVersion, serve(p.flag, from), serve(p.flag, to), nil) &&
-			slices.ContainsFunc(
-				exposure.Moves(with(from), with(to), p.flag),
-				func(m exposure.Move) bool { return slices.Contains(p.taken, m.To) },
-			) {
+		if slices.ContainsFunc(exposure.Moves(was, is, p.flag), func(m exposure.Move) bool { return slices.Contains(p.taken, m.To) }) {
 			return true
 		}
 	}
 	return false
+}
+
+// onlyReduces reports whether the flag's own definition only moves users to the off variant, and everything that it uses stays the same.
+func (p *stopPlay) onlyReduces(was, is servedDefinitions) bool {
+	for _, node := range p.nodes[1:] {
+		kind, key := splitNode(node)
+		if kind == model.ObjectSegment && !sameEncoding(was.SegmentRules(key), is.SegmentRules(key)) {
+			return false
+		}
+		if kind == model.ObjectFlag && !sameEncoding(was.Flag(key), is.Flag(key)) {
+			return false
+		}
+	}
+	before, after := was.serve(p.flag, was.state.flag(p.flag)), is.serve(p.flag, is.state.flag(p.flag))
+	return flagrule.OnlyMovesUsersOff(StateVersion, before, after, nil)
 }
 
 // switchedBack returns what a flag would serve if the stop had disabled neither it nor its rules, and had added no rule. The flag of the

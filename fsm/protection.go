@@ -58,13 +58,16 @@ func (d policyDraft) declaresEmergency(c Command) bool {
 		d.proposal.Comment != "" && Can(d.state, d.proposal.Actor, verbBreakGlass, c.target()) == nil
 }
 
-// exposesAfterUnkill reports whether c adds or resumes a schedule.
+// exposesAfterUnkill reports whether c adds or resumes a plan.
 func exposesAfterUnkill(c Command) bool {
-	return c.Verb() == verbPutSchedule || c.Verb() == verbResumeSchedule
+	return c.Verb() == verbPutSchedule || c.Verb() == verbResumeSchedule || c.Verb() == verbResumeChange
 }
 
 // editsEnvironment reports whether a command changes definitions or increases exposure.
 func (d policyDraft) editsEnvironment(c Command) bool {
+	if d.resumesDirectWrite(c) {
+		return false
+	}
 	if x, ok := c.(conditionalEditor); ok {
 		return x.editsEnvironment(d.governance())
 	}
@@ -104,6 +107,8 @@ func (d policyDraft) protectedSubject(c Command) (subject, alternative messageTe
 		return textf("its routes change"), messageText{}
 	case model.ObjectExperiment:
 		return textf("its experiments end"), messageText{}
+	case model.ObjectChange:
+		return textf("its held requests are resumed"), messageText{}
 	case model.ObjectRollout:
 		return textf("its rollouts are aborted to a percentage"), messageText{}
 	}

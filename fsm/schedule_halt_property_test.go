@@ -167,7 +167,9 @@ func TestHalt_ConflictsWithEarlierRequest(t *testing.T) {
 		n.mustApply(retirementCommand(0))
 		earlier := n.openAndApprove(friday, retirementCommand(1))
 		n.mustApply(stop)
-		n.mustApplyAsUser("bob", changeTransition(dev, earlier, fsm.ChangeActionApprove)) // a mitigation has cleared the approval
+		if want == fsm.ChangeFailed {
+			n.resumeChange(earlier)
+		}
 		n.runDueChangeAt(friday, earlier, want)
 	}
 }

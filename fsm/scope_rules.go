@@ -37,7 +37,7 @@ var scopeRules = map[string]scopeRule{
 	verbPutRoute: scopeItems, verbDeleteRoute: scopeItems, verbPutTemplate: scopeItems, verbDeleteTemplate: scopeItems,
 	verbPutMetric: scopeItems, verbDeleteMetric: scopeItems, verbPutExperiment: scopeItems, verbDeleteExperiment: scopeItems,
 	verbCancelGuard: scopeItems, verbMeasureGuard: scopeItems, verbAcceptGuard: scopeItems,
-	verbOpenPromotion: scopeItems, verbEditChange: scopeItems,
+	verbOpenPromotion: scopeItems, verbEditChange: scopeItems, verbResumeChange: scopeItems,
 	verbOverride: scopeItems, verbBreakGlass: scopeItems,
 
 	// The API checks the verbs for the environment before it knows what is frozen. The environment itself is never in scope.

@@ -18,6 +18,10 @@ func addSampleHolds(n *node) {
 	levels := []model.Level{{At: model.Instant(n.now - 1), Weight: 50_000}, {At: model.Instant(n.now + 1e9), Weight: 100_000}}
 	n.mustApply(fsm.PutSchedule{Scope: dev, Schedule: &model.Schedule{Flag: "ramped", Variant: "on", Base: "off", Levels: levels}})
 	n.mustApply(fsm.PutFlag{Scope: dev, Flag: decodeFlag(n.t, flagServingOff("ramped")), Cuts: model.TargetDefault})
+	n.putFlags(flagServingOff("launched"))
+	launch := n.openAndApprove(n.now+1e9, putFlagCommand(n.t, flagServingOn("launched", "")))
+	kill := n.mustApply(fsm.Kill{Scope: dev, Key: "launched"})
+	n.mustApply(fsm.ResumeChange{Scope: dev, ID: launch, Stop: kill.Revision})
 	n.defersHolds = true
 	n.mustApply(fsm.Kill{Scope: dev, Key: "ramped"})
 }
@@ -66,4 +70,48 @@ func TestEmergency_CutsUnderASchedule(t *testing.T) {
 		f.Default = &evaluator.Serve{Variant: "on"}
 		require.ErrorContains(t, emergency(fsm.PutFlag{Scope: dev, Flag: f}), "can only reduce exposure")
 	}
+}
+
+func TestRaiseVersion_KeepsTheHoldOfAnApprovedRequest(t *testing.T) {
+	n := nodeOfVersion(t, stateversion.LastingHolds-1)
+	n.mustApply(fsm.SetPolicy{Scope: dev, Policy: model.Policy{RequiredApprovals: new(1)}})
+	n.putFlags(flagServingOff("f"))
+	launch := putFlagCommand(t, flagServingOn("f", ""))
+	before, after, unapproved := n.openAndApprove(monday, launch), n.openAndApprove(friday, launch), n.openEdit(0, launch)
+	n.mustApply(fsm.Kill{Scope: dev, Key: "f"})
+	n.mustApply(fsm.Unkill{Scope: dev, Key: "f"})
+	require.False(t, n.changeRequest(dev, unapproved).IsHeld())
+	n.mustApplyAsUser("bob", changeTransition(dev, before, fsm.ChangeActionApprove))
+	require.Equal(t, fsm.ChangeScheduled, n.changeRequest(dev, before).Status)
+
+	n.raiseStateVersion(stateversion.LastingHolds)
+	n.mustApplyAsUser("bob", changeTransition(dev, after, fsm.ChangeActionApprove))
+	require.Equal(t, fsm.ChangeApproved, n.changeRequest(dev, after).Status)
+	n.resumeChange(after)
+	n.runDueChangeAt(friday, after, fsm.ChangeApplied)
+}
+
+func TestPlannedUnkill_IsRenewedByAKillSinceVersion14(t *testing.T) {
+	for version, isRenewed := range map[int]bool{stateversion.PlannedEnds - 1: false, stateversion.PlannedEnds: true} {
+		n := nodeOfVersion(t, version)
+		n.putFlags(flagServingOn("f", ""))
+		start, end := n.openEdit(friday, fsm.Kill{Key: "f"}), n.openEdit(monday, fsm.Unkill{Key: "f"})
+		n.runDueChangeAt(friday, start, fsm.ChangeApplied)
+		require.Equal(t, !isRenewed, n.changeRequest(dev, end).IsHeld())
+		require.Equal(t, isRenewed, n.mustApply(fsm.Kill{Scope: dev, Key: "f", Reason: "errors"}).Changed)
+		require.True(t, n.changeRequest(dev, end).IsHeld())
+	}
+}
+
+func TestResumeChange_AcceptsRequestsThatResumeEachOther(t *testing.T) {
+	n := newNode(t)
+	n.putFlags(flagServingOff("f"))
+	launch := putFlagCommand(t, flagServingOn("f", ""))
+	open := fsm.OpenChange{Scope: dev, Title: "t", Direct: true, StartAt: friday, Commands: []fsm.Command{launch}}
+	id := n.openChangeAsUser("ann", dev, open)
+	n.mustApply(fsm.EditChange{Scope: dev, ID: id, Commands: []fsm.Command{launch, fsm.ResumeChange{ID: id}}})
+	n.mustApply(fsm.SetPolicy{Scope: dev, Policy: model.Policy{Protected: new(true), TeamApproval: new(true)}})
+	n.mustApply(fsm.Kill{Scope: dev, Key: "f"})
+	n.requireRejected(model.KindProtected, fsm.ResumeChange{Scope: dev, ID: id, Stop: n.store.State().Index()})
+	n.openEdit(0, fsm.ResumeChange{ID: id, Stop: n.store.State().Index()})
 }

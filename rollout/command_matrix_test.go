@@ -461,6 +461,12 @@ func commandMatrix() map[string]commandRow {
 		"change.edit": {prepare: func(f *matrixFixture) fsm.Command {
 			return fsm.EditChange{Scope: env, ID: f.openChange(openChange), Commands: []fsm.Command{disable}}
 		}, audit: "change.edit", webhook: "change.edited"},
+		"change.resume": {prepare: func(f *matrixFixture) fsm.Command {
+			id := f.openChange(openChange)
+			f.mustApply(kill, fsm.Unkill{Scope: env, Key: "f"})
+			f.mustApply(f.state().EvaluateStops(f.env()))
+			return fsm.ResumeChange{Scope: env, ID: id, Stop: f.state().Index()}
+		}, policy: isEdit, audit: "change.resume", webhook: "change.resumed"},
 		"change.request-review": {prepare: func(f *matrixFixture) fsm.Command {
 			return fsm.RequestReview{Scope: env, ID: f.openChange(openChange), Reviewers: []string{"bob"}}
 		}, audit: "change.request-review", webhook: "change.review_requested"},

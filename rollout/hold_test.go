@@ -105,6 +105,32 @@ func (tr transcript) command(verb string, n []int) fsm.Command {
 		return tr.request(n[1], tr.setDefault(n[0]), fsm.Kill{Scope: dev, Key: "other"})
 	case "request-kill":
 		return tr.request(n[0], fsm.Kill{Scope: dev, Key: "f"})
+	case "request-unkill":
+		return tr.request(n[0], fsm.Unkill{Scope: dev, Key: "f"})
+	case "request-parent":
+		return tr.request(n[1], tr.edit("parent", func(f *evaluator.Flag) { f.Default = serveOnTo(n[0]) }))
+	case "set-parent":
+		return tr.edit("parent", func(f *evaluator.Flag) { f.Default = serveOnTo(n[0]) })
+	case "once-parent":
+		return fsm.PutSchedule{Scope: dev,
+			Schedule: &model.Schedule{Flag: "parent", Action: model.ActionPercentage, Weight: 1000 * n[0], Start: model.Instant(tr.at(n[1]))}}
+	case "allow-list", "block-list": // a rule for the segment wave, whose members are the first users
+		serve := map[string]string{"allow-list": "on", "block-list": "off"}[verb]
+		return fsm.Batch{Scope: dev, Commands: []fsm.Command{
+			fsm.PutSegment{Scope: dev, Segment: &evaluator.Segment{Key: "wave", Include: firstUsers(0, n[0])}},
+			tr.edit("f", func(f *evaluator.Flag) {
+				inWave := evaluator.Clause{Operator: evaluator.OpSegment, Values: []evaluator.Value{evaluator.String("wave")}}
+				f.Rules = append(f.Rules, evaluator.Rule{ID: "wave", If: []evaluator.Clause{inWave}, Then: evaluator.Serve{Variant: serve}})
+			}),
+		}}
+	case "request-add":
+		return tr.request(n[2], fsm.EditMembers{Scope: dev, Key: "wave", Add: firstUsers(n[0], n[1])})
+	case "request-remove":
+		return tr.request(n[2], fsm.EditMembers{Scope: dev, Key: "wave", Remove: firstUsers(n[0], n[1])})
+	case "postpone":
+		return fsm.TransitionChange{Scope: dev, ID: tr.devEnvironment().OpenChanges()[0].ID, Action: fsm.ChangeActionSchedule, At: tr.at(n[0])}
+	case "edit-request":
+		return fsm.EditChange{Scope: dev, ID: tr.devEnvironment().OpenChanges()[0].ID, Commands: []fsm.Command{tr.setDefault(n[0])}}
 	case "once", "permanent":
 		return schedule(model.Schedule{Action: model.ActionPercentage, Weight: 1000 * n[0], Start: model.Instant(tr.at(n[1])),
 			Permanent: verb == "permanent"})
@@ -124,6 +150,14 @@ func (tr transcript) command(verb string, n []int) fsm.Command {
 		return schedule(ramp)
 	}
 	return nil
+}
+
+// firstUsers returns the keys of the users between two percentages of all users.
+func firstUsers(from, to int) (keys []string) {
+	for i := 10 * from; i < 10*to; i++ {
+		keys = append(keys, fmt.Sprint("user-", i))
+	}
+	return keys
 }
 
 func (tr transcript) run(script string) {
@@ -167,17 +201,20 @@ func (tr transcript) resumeAll() {
 	for _, plan := range tr.store.State().HeldPlans(tr.devEnvironment()) {
 		switch plan.Kind {
 		case "schedule":
-			tr.mustApply(fsm.SwitchSchedule{Scope: dev, Flag: "f", ID: strings.TrimPrefix(plan.ID, "f:default"), Running: true})
+			tr.mustApply(fsm.SwitchSchedule{Scope: dev, Flag: plan.Flags[0], ID: strings.TrimPrefix(plan.ID, "f:default"), Running: true})
 		case "rollout":
 			tr.transitionRollout(plan.ID, model.RolloutActionResume)
 		default:
 			c, _ := tr.devEnvironment().Change(plan.ID)
-			edit, err := tr.devEnvironment().ResolvingEdit(c)
+			edit, err := tr.devEnvironment().ResolvingEdit(c, false)
 			require.NoError(tr.t, err)
 			if edit != nil {
 				tr.mustApply(edit)
 			}
-			tr.mustApply(fsm.TransitionChange{Scope: dev, ID: c.ID, Action: fsm.ChangeActionApply})
+			tr.mustApply(fsm.ResumeChange{Scope: dev, ID: c.ID, Stop: plan.Hold.Stop})
+			if c, _ = tr.devEnvironment().Change(c.ID); c.Status != fsm.ChangeScheduled {
+				tr.mustApply(fsm.TransitionChange{Scope: dev, ID: c.ID, Action: fsm.ChangeActionApply})
+			}
 		}
 	}
 	tr.advanceTime(time.Second)
@@ -231,6 +268,25 @@ func TestHold_Transcripts(t *testing.T) {
 		"a held request is announced":           "request 50 3000; kill; wait 1500; events 1 change.hold; wait 1600; events 1 change.remind",
 		"and announced when it is due":          "request 50 3000; kill; wait 3001; events 2 change.remind; wait 9000; events 2 change.remind",
 		"a held schedule is announced as often": "once 50 3000; kill; wait 3001; events 1 schedule.hold; events 2 schedule.remind",
+
+		"a postponed request stays held":  "set 25; request 50 60; kill; unkill; postpone 80; wait 90; serves 25; resume; serves 50",
+		"and is resumed for its new time": "set 25; request 50 60; kill; unkill; postpone 80; resume; wait 70; serves 25; wait 90; serves 50",
+		"an edited request stays held":    "set 25; request 50 60; kill; unkill; edit-request 40; wait 90; serves 25; resume; serves 40",
+
+		"a kill holds new members":      "allow-list 10; request-add 10 50 60; kill; wait 90; unkill; serves 10; resume; serves 50",
+		"but not their removal":         "allow-list 50; request-remove 10 50 60; kill; held 0; wait 90; unkill; serves 10",
+		"unless they were blocked":      "set 100; block-list 50; request-remove 10 50 60; kill; wait 90; unkill; serves 50",
+		"a kill lets a block list grow": "set 100; block-list 10; request-add 10 50 60; kill; held 0; wait 90; unkill; serves 50",
+
+		"a kill holds a request of a prerequisite":  "set 100; set-parent 20; request-parent 80 60; kill; wait 90; unkill; serves 20",
+		"a kill holds a schedule of a prerequisite": "set 100; set-parent 20; once-parent 80 60; kill; wait 90; unkill; serves 20; resume; serves 80",
+		"a prerequisite can still be lowered":       "set 100; set-parent 80; once-parent 20 60; kill; held 0; wait 90; unkill; serves 20",
+
+		"a maintenance ends":            "set 25; request-kill 30; request-unkill 60; wait 40; serves 0; held 0; wait 70; serves 25",
+		"unless a kill interrupts it":   "set 25; request-kill 30; request-unkill 60; wait 40; kill; wait 70; serves 0; resume; serves 25",
+		"or precedes it":                "set 25; request-kill 30; request-unkill 60; kill; wait 70; serves 0; held 1",
+		"a later kill holds the unkill": "set 25; request-unkill 60; request-kill 30; wait 70; serves 0; held 1",
+		"a maintenance holds a raise":   "set 25; request-kill 30; request-unkill 60; request 50 90; wait 100; serves 25; held 1",
 
 		"a reduction runs under a kill": "set 50; request 20 60; kill; held 0; wait 90; unkill; serves 20",
 		"an end runs under a kill":      "set 50; end 60; kill; wait 90; unkill; serves 0",

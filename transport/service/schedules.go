@@ -75,7 +75,7 @@ func (s scheduleService) List(ctx context.Context, r *hoistv1.ListSchedulesReque
 	if err != nil {
 		return nil, err
 	}
-	held, err := state.AfterHolds(model.Scope{Tenant: env.Tenant(), Environment: env.Key()})
+	held, err := state.AfterHolds(ctx, model.Scope{Tenant: env.Tenant(), Environment: env.Key()})
 	if err != nil {
 		return nil, err
 	}

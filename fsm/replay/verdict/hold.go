@@ -21,11 +21,11 @@ type Hold struct {
 
 // HeldSchedule is a schedule of which some steps are held.
 type HeldSchedule struct {
+	Flag  string `json:"flag,omitempty"` // set for the schedule of a prerequisite; since state version 14
 	Owner string `json:"owner"`
 	Steps []int  `json:"steps,omitempty"` // those that still run
 }
 
 // ErrPendingStops is the cause of the rejection of an entry that must follow the verdict on a possible stop. Nothing was stored, not even
-// under
-// the request ID.
+// under the request ID.
 var ErrPendingStops = errors.New("a possible stop has no verdict yet")

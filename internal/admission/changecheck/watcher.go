@@ -60,7 +60,7 @@ func AfterRechecks(
 			w.covered[c.ID] = checkedState{c.Revision, before.EffectInputs(env, c)}
 		}
 	}
-	after, err := after.AfterHolds(scope)
+	after, err := after.AfterHolds(ctx, scope)
 	if env, _ = after.Environment(scope.Tenant, scope.Environment); err != nil {
 		return env, err
 	}

@@ -1,6 +1,7 @@
 package operations_test
 
 import (
+	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -8,6 +9,10 @@ import (
 	"github.com/hoistflags/hoist/evaluator"
 	"github.com/hoistflags/hoist/fsm"
 	"github.com/hoistflags/hoist/fsm/model"
+	"github.com/hoistflags/hoist/fsm/replay/stateversion"
+	hoistv1 "github.com/hoistflags/hoist/transport/api/hoist/v1"
+	"github.com/hoistflags/hoist/transport/apierror"
+	"github.com/hoistflags/hoist/transport/auth"
 	"github.com/hoistflags/hoist/transport/internal/operations"
 )
 
@@ -36,7 +41,7 @@ func TestResume_LiftsAHoldThatIsNotStoredYet(t *testing.T) {
 			id := plan(f)
 			f.apply(fsm.SetEnabled{Scope: dev, Key: "checkout"})
 			f.apply(fsm.SetEnabled{Scope: dev, Key: "checkout", Enabled: true})
-			predicted, err := f.state().AfterHolds(dev)
+			predicted, err := f.state().AfterHolds(t.Context(), dev)
 			require.NoError(t, err)
 			env, _ := predicted.Environment(dev.Tenant, dev.Environment)
 			require.Len(t, predicted.HeldPlans(env), 1)
@@ -49,9 +54,9 @@ func TestResume_LiftsAHoldThatIsNotStoredYet(t *testing.T) {
 	}
 }
 
-func TestApprove_IsRejectedForAHoldThatIsNotStoredYet(t *testing.T) {
+func TestApprove_IsRejectedForAHoldBeforeTheUpgradeIsFinal(t *testing.T) {
 	t.Parallel()
-	f := newFixture(t)
+	f := newFixtureAtVersion(t, stateversion.LastingHolds-1)
 	f.putFlags(dev, flagServing(t, "checkout", "off"))
 	f.apply(fsm.SetPolicy{Scope: dev, Policy: model.Policy{RequiredApprovals: new(1)}})
 	id := f.mustPut(dev, flagServing(t, "checkout", "on"), startingIn("Launch", 1)).GetChangeId()
@@ -62,10 +67,126 @@ func TestApprove_IsRejectedForAHoldThatIsNotStoredYet(t *testing.T) {
 	_, err := f.Changes.Transition(t.Context(), f.request(second), operations.FindChange,
 		fsm.TransitionChange{ID: id, Action: fsm.ChangeActionApprove})
 	require.ErrorContains(t, err, "it is held")
+	require.Equal(t, "hoist cluster finalize", apierror.From(err).Command)
 
 	_, err = f.Schedules.Resume(t.Context(), f.request(f.admin), dev, id)
 	require.NoError(t, err)
 	f.holdPlans()
 	f.moveChange(second, id, fsm.ChangeActionApprove)
 	require.Equal(t, fsm.ChangeScheduled, f.storedChange(id).Status)
+}
+
+// launchFixture is a protected environment in which the flag checkout serves off.
+type launchFixture struct {
+	*fixture
+	lead auth.Caller
+}
+
+func newLaunchFixture(t *testing.T) launchFixture {
+	f := newFixture(t)
+	f.putFlags(dev, flagServing(t, "checkout", "off"))
+	f.apply(fsm.SetPolicy{Scope: dev, Policy: model.Policy{Protected: new(true), RequiredApprovals: new(1)}})
+	return launchFixture{f, f.caller("lead", model.RoleApprover)}
+}
+
+func (f launchFixture) requestLaunch(options *writeOptions) string {
+	return f.mustPut(dev, flagServing(f.t, "checkout", "on"), options).GetChangeId()
+}
+
+func (f launchFixture) killAndUnkill() {
+	f.apply(fsm.Kill{Scope: dev, Key: "checkout"})
+	f.approveAndApply(f.openChangeOf(dev, fsm.Unkill{Scope: dev, Key: "checkout"}))
+}
+
+func (f launchFixture) approveAndApply(id string) *hoistv1.Receipt {
+	f.moveChange(f.lead, id, fsm.ChangeActionApprove)
+	return f.moveChange(f.admin, id, fsm.ChangeActionApply)
+}
+
+func (f launchFixture) tryMove(caller auth.Caller, id string, action fsm.ChangeAction, options ...*writeOptions) error {
+	_, err := f.Changes.Transition(f.t.Context(), f.request(caller, options...), operations.FindChange,
+		fsm.TransitionChange{ID: id, Action: action})
+	return err
+}
+
+func (f launchFixture) resume(caller auth.Caller, id string, options *writeOptions) (*hoistv1.Receipt, error) {
+	response, err := f.Schedules.Resume(f.t.Context(), f.request(caller, options), dev, id)
+	return response.GetReceipt(), err
+}
+
+func (f launchFixture) isLaunched() bool {
+	return f.env(dev).Snapshot().Evaluate("checkout", evaluator.NewContext("ann")).Variant == "on"
+}
+
+func TestResume_NeedsARequestInAProtectedEnvironment(t *testing.T) {
+	t.Parallel()
+	f := newLaunchFixture(t)
+	id := f.requestLaunch(startingIn("Launch", 1))
+	f.moveChange(f.lead, id, fsm.ChangeActionApprove)
+	f.killAndUnkill()
+
+	for name, options := range map[string]*writeOptions{"direct": nil, "emergency": {Comment: "it is over"}} {
+		_, err := f.resume(f.admin, id, options)
+		require.Equal(t, model.KindProtected, apierror.From(err).Kind, name)
+	}
+	f.scheduleChangeAt(id, hoursAhead(2))
+	require.True(t, f.storedChange(id).IsHeld(), "postponing it has ended the hold")
+
+	resume := f.accepted(f.resume(f.admin, id, &writeOptions{ChangeTitle: "It is over"})).GetChangeId()
+	require.True(t, f.storedChange(id).IsHeld())
+	f.approveAndApply(resume)
+	require.Equal(t, fsm.ChangeScheduled, f.storedChange(id).Status, "it needs no second approval of its own")
+}
+
+func TestResume_DoesNotEndTheHoldOfALaterStop(t *testing.T) {
+	t.Parallel()
+	f := newLaunchFixture(t)
+	id := f.requestLaunch(startingIn("Launch", 1))
+	f.moveChange(f.lead, id, fsm.ChangeActionApprove)
+	f.killAndUnkill()
+	resume := f.accepted(f.resume(f.admin, id, &writeOptions{ChangeTitle: "It is over"})).GetChangeId()
+	f.moveChange(f.lead, resume, fsm.ChangeActionApprove)
+
+	f.apply(fsm.Kill{Scope: dev, Key: "checkout"})
+	require.ErrorContains(t, f.tryMove(f.admin, resume, fsm.ChangeActionApply), "it was held again")
+	f.holdPlans()
+	require.True(t, f.storedChange(id).IsHeld())
+}
+
+func TestResume_NeedsTheScopeOfTheRequest(t *testing.T) {
+	t.Parallel()
+	f := newFixture(t)
+	f.putFlags(dev, flagServing(t, "checkout", "off"))
+	id := f.scheduleApproved(1, fsm.PutFlag{Scope: dev, Flag: flagServing(t, "checkout", "on")})
+	f.apply(fsm.Kill{Scope: dev, Key: "checkout"})
+
+	_, err := f.Schedules.Resume(t.Context(), f.request(f.caller("search", model.RoleEditor, "key:search")), dev, id)
+	require.Equal(t, model.KindDenied, apierror.From(err).Kind)
+	_, err = f.Schedules.Resume(t.Context(), f.request(f.caller("shop", model.RoleEditor, "key:checkout")), dev, id)
+	require.NoError(t, err)
+}
+
+func TestHold_KeepsARequestThatAwaitsApproval(t *testing.T) {
+	t.Parallel()
+	f := newLaunchFixture(t)
+	id := f.requestLaunch(&writeOptions{ChangeTitle: "Launch", AutoApply: true})
+	f.killAndUnkill()
+
+	require.ErrorContains(t, f.tryMove(f.lead, id, fsm.ChangeActionApprove), "your approval is recorded")
+	require.ErrorContains(t, f.tryMove(f.admin, id, fsm.ChangeActionApply), "hoist flag schedule resume "+id)
+	require.False(t, f.isLaunched())
+
+	resumed := f.approveAndApply(f.accepted(f.resume(f.admin, id, &writeOptions{ChangeTitle: "It is over"})).GetChangeId())
+	require.Contains(t, strings.Join(resumed.GetWarnings(), "\n"), "hoist change apply "+id)
+	f.moveChange(f.admin, id, fsm.ChangeActionApply)
+	require.True(t, f.isLaunched())
+}
+
+func TestPlannedUnkill_IsRejectedBeforeTheUpgradeIsFinal(t *testing.T) {
+	t.Parallel()
+	f := newFixtureAtVersion(t, stateversion.PlannedEnds-1)
+	f.putFlags(dev, flagServing(t, "checkout", "on"))
+	f.scheduleApproved(1, fsm.Kill{Scope: dev, Key: "checkout"})
+	_, err := f.Items.Unkill(t.Context(), f.request(f.admin, startingIn("", 2)), dev, operations.Selection{Key: "checkout"})
+	require.Equal(t, "hoist cluster finalize", apierror.From(err).Command)
 }

@@ -8,6 +8,7 @@ import (
 
 	"github.com/hoistflags/hoist/fsm"
 	"github.com/hoistflags/hoist/fsm/model"
+	"github.com/hoistflags/hoist/transport/internal/changereview"
 	"github.com/hoistflags/hoist/transport/internal/problem"
 )
 
@@ -20,15 +21,18 @@ func AfterHolds(ctx context.Context, state *fsm.State, scope model.Scope, limit 
 	}
 	ctx, cancel := context.WithTimeout(ctx, limit)
 	defer cancel()
-	results := make(chan *fsm.State, 1)
+	type result struct {
+		state *fsm.State
+		err   error // the leader meets the same error, and logs it
+	}
+	results := make(chan result, 1)
 	go func() {
-		if after, err := state.AfterHolds(scope); err == nil { // the leader logs the error
-			results <- after
-		}
+		after, err := state.AfterHolds(ctx, scope)
+		results <- result{after, err}
 	}()
 	select {
-	case after := <-results:
-		return after, true
+	case r := <-results:
+		return r.state, r.err == nil
 	case <-ctx.Done():
 		return state, false
 	}
@@ -58,8 +62,12 @@ func liftedFlags(commands []fsm.Command) (keys []string) {
 func (*Checker) heldWarnings(_ context.Context, w *Write) (warnings problem.List) {
 	const maxNamed = 10
 	env, ok := w.readableEnvironment()
-	if !ok || !w.Receipt.GetChanged() || !w.changesOnlyItems && w.Launch == nil && len(w.schedules.lifted) == 0 {
+	if !ok || !w.Receipt.GetChanged() {
 		return nil
+	}
+	warnings = resumedWarnings(env, w.revision())
+	if !w.changesOnlyItems && w.Launch == nil && len(w.schedules.lifted) == 0 {
+		return warnings
 	}
 	if w.lacksHolds {
 		return problem.List{problem.New(problem.PartialData, "the plans of its flags are being checked, and none of them runs until then").
@@ -75,11 +83,33 @@ func (*Checker) heldWarnings(_ context.Context, w *Write) (warnings problem.List
 	return warnings.Limit(maxNamed, "%d more plans are held; hoist flag schedule list --status held lists them")
 }
 
+// resumedWarnings names the next step of each request or promotion that a write has resumed, and that does not run without one.
+func resumedWarnings(env *fsm.Environment, revision uint64) (warnings problem.List) {
+	for _, c := range env.OpenChanges() {
+		if c.Status == fsm.ChangeScheduled || !c.WasResumedAt(revision) {
+			continue
+		}
+		noun, apply := "change", "apply"
+		if c.Kind == fsm.ChangePromotion {
+			noun, apply = "promotion", "execute"
+		}
+		state, action := "waits for approval", "approve"
+		if c.ValidApprovals() >= c.Required {
+			state, action = "is not in effect", apply
+		}
+		warnings = append(warnings, problem.New(problem.Held, "%s is resumed, but %s", changereview.Name(c), state).
+			About(model.ObjectChange, c.ID).WithCommand("to "+action+" it", "hoist "+noun+" "+action+" "+c.ID))
+	}
+	return warnings
+}
+
 func heldWarning(env *fsm.Environment, plan fsm.HeldPlan, state string) problem.Problem {
 	name, kind, command := plan.Kind+" "+plan.ID, model.ObjectChange, "hoist flag schedule resume "+plan.ID
 	switch plan.Kind {
 	case "request":
-		name = fmt.Sprintf("request %q", plan.Title)
+		name, command = fmt.Sprintf("request %q", plan.Title), command+ChangeOptionIn(env)
+	case "promotion":
+		command += ChangeOptionIn(env)
 	case "rollout":
 		kind = model.ObjectRollout
 	case "schedule":

@@ -201,9 +201,12 @@ func addStartColumn(v *output.View, changes []*hoistv1.Change) {
 	}
 }
 
-// statusText returns the status of a request, and marks a scheduled request that cannot run, and one that does less than was planned.
-// It is one word, so that columns stay in place.
+// statusText returns the status of a request, and marks one that is held, cannot run at its time, or does less than was planned. It is one
+// word, so that columns stay in place.
 func statusText(c *hoistv1.Change) string {
+	if c.GetHold() != nil {
+		return c.GetStatus() + "(held)"
+	}
 	if c.GetStatus() == string(fsm.ChangeScheduled) && len(c.GetBlockers()) > 0 {
 		return c.GetStatus() + "(blocked)"
 	}
@@ -480,6 +483,9 @@ func transitionChange(
 	if err != nil {
 		return err
 	}
+	if r.GetMove() == string(fsm.ChangeActionApprove) && response.GetChange().GetStatus() == string(fsm.ChangeApplied) {
+		pastTense += " and applied"
+	}
 	summary := fmt.Sprintf("change request %s %s: %s", r.GetId(), pastTense, statusText(response.GetChange()))
 	if err := a.Report(ctx, n, w, response, summary); err != nil {
 		return err
@@ -490,6 +496,7 @@ func transitionChange(
 	c := response.GetChange()
 	showMissingTeams(a, c.GetMissingTeams())
 	showMissingOperator(a, c)
+	showHold(a, c.GetId(), c.GetHold())
 	if c.GetStartAt() != nil || c.GetAutoApply() {
 		showStartTime(a, c)
 	}

@@ -142,6 +142,7 @@ type timedRequest interface {
 	GetScheduledAt() *timestamppb.Timestamp
 	GetTimezone() string
 	GetRequiredApprovals() int32
+	GetHold() *hoistv1.Hold
 }
 
 func showStartTime(a *command.App, r timedRequest) {
@@ -155,8 +156,13 @@ func startTimeText(r timedRequest) string {
 	change, _ := r.(*hoistv1.Change)
 	isAutomatic := change.GetAutoApply() && fsm.ChangeStatus(r.GetStatus()).Open()
 	switch start := r.GetStartAt(); {
+	case r.GetHold() != nil && start != nil:
+		return "it was planned for " + output.TimeIn(start, r.GetTimezone()) + ", and does not start until it is resumed"
+	case r.GetHold() != nil:
 	case isAutomatic && r.GetScheduledAt() != nil:
 		return "it is applied now, or after a freeze that holds it"
+	case isAutomatic && r.GetStatus() == string(fsm.ChangeApproved):
+		return "it is approved, but not in effect; to apply it: hoist change apply " + change.GetId()
 	case isAutomatic:
 		return "its last approval applies it"
 	case r.GetScheduledAt() != nil:

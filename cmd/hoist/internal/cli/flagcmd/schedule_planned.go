@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"slices"
 	"strings"
-	"time"
 
 	"github.com/spf13/cobra"
 
@@ -81,10 +80,7 @@ func noteHeldPlans(ctx context.Context, a *command.App, n *remote.Node, list *ho
 		}
 	}
 	for _, reason := range reasons[:min(len(reasons), output.MaxItems)] {
-		options := a.ScopedOptions()
-		if slices.ContainsFunc(list.GetSchedules(), func(s *hoistv1.Schedule) bool { return slices.Contains(ids[reason], s.GetId()) }) {
-			options += command.ChangeOption(ctx, n)
-		}
+		options := a.ScopedOptions() + command.ChangeOption(ctx, n)
 		a.Notef("held, because %s; to resume: hoist flag schedule resume %s%s", reason, strings.Join(ids[reason], " "), options)
 	}
 }
@@ -97,8 +93,8 @@ func scheduleResumeCommand(a *command.App) *cobra.Command {
 		Long: `Resume plans that a stop has held, or that were paused. A step whose time has passed can run at once, so at a terminal the command first
 shows the effect and asks.
 
-The environment's approval applies. A schedule needs --change in a protected environment. A request or a promotion waits for its
-approvers again, and the values of a request replace those that conflict with it.`,
+In a protected environment, the resume of a schedule, a request or a promotion needs --change. A request keeps its own approvals, unless
+its effect has grown or its values conflict with a later write. In that case its values win, and it needs approval again.`,
 		Example: "  hoist flag schedule resume s42\n  hoist flag schedule resume new-checkout:default -e production --change \"the incident is over\"",
 		Args: func(cmd *cobra.Command, args []string) error {
 			return command.Takes("ID")(cmd, args[:min(1, len(args))])
@@ -139,17 +135,5 @@ func resumePlans(ctx context.Context, a *command.App, n *remote.Node, w *command
 	if err != nil {
 		return err
 	}
-	name := kind + " " + strings.Join(ids, ", ")
-	if response.GetPlannedWrite().GetStatus() != "not scheduled" || w.DryRun {
-		return a.Report(ctx, n, w, response, name+" resumed")
-	}
-	if err := a.Report(ctx, n, w, response, name+" waits for approval"); err != nil {
-		return err
-	}
-	id := ids[0] + a.Target.Options
-	a.Notef("an approver reviews it with: hoist change get %s", id)
-	if next := response.GetPlannedWrite().GetNext(); next == nil || next.AsTime().Before(time.Now()) {
-		a.Notef("then: hoist change apply %s", id)
-	}
-	return nil
+	return a.Report(ctx, n, w, response, kind+" "+strings.Join(ids, ", ")+" resumed")
 }

@@ -1,26 +1,25 @@
 // hoist's evaluator beside other public Go evaluators; a module of its own, so that none of them becomes a dependency.
 module github.com/hoistflags/hoist/bench
 
-go 1.26.0
+go 1.27.0
 
 require (
 	github.com/dustin/go-humanize v1.1.0
-	github.com/growthbook/growthbook-golang v0.7.0
+	github.com/growthbook/growthbook-golang v0.9.0
 	github.com/hoistflags/hoist v0.0.0
-	github.com/launchdarkly/go-sdk-common/v3 v3.1.0
-	github.com/launchdarkly/go-server-sdk-evaluation/v3 v3.0.1
+	github.com/launchdarkly/go-sdk-common/v3 v3.6.0
+	github.com/launchdarkly/go-server-sdk-evaluation/v3 v3.2.2
 	golang.org/x/sys v0.51.0
 )
 
 require (
 	connectrpc.com/connect v1.21.1 // indirect
-	github.com/go-json-experiment/json v0.0.0-20260820222146-c27c302e5fc3 // indirect
+	github.com/go-json-experiment/json v1.27.2 // indirect
 	github.com/josharian/intern v1.0.0 // indirect
-	github.com/launchdarkly/go-jsonstream/v3 v3.1.0 // indirect
+	github.com/launchdarkly/go-jsonstream/v3 v3.1.2 // indirect
 	github.com/launchdarkly/go-semver v1.0.3 // indirect
 	github.com/mailru/easyjson v0.7.7 // indirect
 	github.com/tmaxmax/go-sse v0.10.0 // indirect
-	golang.org/x/exp v0.0.0-20261113113407-e3970619a1a4 // indirect
 	google.golang.org/protobuf v1.36.12 // indirect
 )
 

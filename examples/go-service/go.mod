@@ -2,13 +2,13 @@
 // github.com/hoistflags/hoist-go instead, as docs/guides/sdk-go.md shows.
 module github.com/hoistflags/hoist/examples/go-service
 
-go 1.26.0
+go 1.27.0
 
 require github.com/hoistflags/hoist v0.0.0
 
 require (
 	connectrpc.com/connect v1.21.1 // indirect
-	github.com/go-json-experiment/json v0.0.0-20260820222146-c27c302e5fc3 // indirect
+	github.com/go-json-experiment/json v1.27.2 // indirect
 	google.golang.org/protobuf v1.36.12 // indirect
 )
 

@@ -1,7 +1,7 @@
 // The tools that make packages; a module of their own, so that their dependencies never meet ours.
 module github.com/hoistflags/hoist/tools/package
 
-go 1.26.0
+go 1.27.0
 
 tool (
 	github.com/CycloneDX/cyclonedx-gomod/cmd/cyclonedx-gomod

@@ -50,7 +50,7 @@ func (cs *clients) callbacks() serverv3.Callbacks {
 			defer cs.mu.Unlock()
 			cs.streams[id].unacknowledged[sent.GetTypeUrl()] = sent
 		},
-		StreamClosedFunc: func(id int64, _ *corev3.Node) {
+		StreamClosedFunc: func(_ context.Context, id int64, _ *corev3.Node) {
 			cs.mu.Lock()
 			defer cs.mu.Unlock()
 			delete(cs.streams, id)
@@ -63,7 +63,7 @@ func (cs *clients) callbacks() serverv3.Callbacks {
 
 // onRequest sees every DiscoveryRequest before the cache does. In xDS a request is also the ACK or NACK of the response whose nonce it
 // repeats. A request with an older nonce does not concern the current split.
-func (cs *clients) onRequest(id int64, r *discoveryv3.DiscoveryRequest) error {
+func (cs *clients) onRequest(_ context.Context, id int64, r *discoveryv3.DiscoveryRequest) error {
 	cs.mu.Lock()
 	defer cs.mu.Unlock()
 	c := cs.streams[id]

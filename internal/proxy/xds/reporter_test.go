@@ -92,12 +92,12 @@ func TestClients_ReportsRejectedSplit(t *testing.T) {
 	cs := newClients()
 	respond := func(nonce string, rejection *status.Status) error {
 		r := &discoveryv3.DiscoveryRequest{Node: envoyNode(40), TypeUrl: resource.RouteType, ResourceNames: []string{"shop"}}
-		require.NoError(t, cs.onRequest(1, r))
+		require.NoError(t, cs.onRequest(t.Context(), 1, r))
 		cs.callbacks().OnStreamResponse(t.Context(), 1, r, &discoveryv3.DiscoveryResponse{
 			TypeUrl: r.GetTypeUrl(), Nonce: nonce, Resources: []*anypb.Any{routes},
 		})
 		r.ResponseNonce, r.ErrorDetail = nonce, rejection.Proto()
-		require.NoError(t, cs.onRequest(1, r))
+		require.NoError(t, cs.onRequest(t.Context(), 1, r))
 		return cs.state(split, &topology{}).Problem
 	}
 	require.ErrorContains(t, respond("1", status.New(codes.InvalidArgument, "unknown cluster")),

@@ -8,7 +8,7 @@ VERSION ?= $(shell tools/version.sh)
 COMMIT  ?= $(shell git rev-parse HEAD 2>/dev/null || echo unknown)
 LDFLAGS := -s -w -X main.version=$(VERSION) -X main.commit=$(COMMIT)
 # buf is a schema compiler that comes as an npm package; only `make generate` needs it.
-BUF     ?= npx --yes @bufbuild/buf@1.75.0
+BUF     ?= npx --yes @bufbuild/buf@1.76.0
 # What a benchmark run covers; narrow it with BENCH=Evaluate or PKG=./evaluator/...
 BENCH   ?= .
 PKG     ?= ./...
@@ -390,7 +390,7 @@ contract-service-node contract-service-java: contract-service-%: package-%
 
 .PHONY: web checkweb screenshots
 web: ## Build the web UI from web/app, and run its unit tests (needs Node)
-	cd web/app && npm ci --no-audit --no-fund --loglevel error && npx tsc -p . && npx eslint . && node build.mjs test && node build.mjs
+	cd web/app && $(NPM_CI) && npx tsc -p . && npx eslint . && node build.mjs test && node build.mjs
 
 checkweb: web build web/app/node_modules/.package-lock.json ## Test the web UI in a real browser (needs Chromium and Python), and fail if web/dist is out of date
 	git diff --exit-code -- web/dist

@@ -2,6 +2,7 @@
 // The argument "test" runs the unit tests instead, and "watch" rebuilds on every change.
 import { spawnSync } from "node:child_process";
 import { cpSync, mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import { tmpdir } from "node:os";
 import { join, relative } from "node:path";
 import * as esbuild from "esbuild";
 
@@ -77,7 +78,8 @@ function findCycle(inputs) {
 }
 
 if (process.argv[2] === "test") {
-  const outdir = mkdtempSync("node_modules/.test-");
+  // The test runner ignores files in node_modules, even those that it is given.
+  const outdir = mkdtempSync(join(tmpdir(), "hoist-web-test-"));
   try {
     const entryPoints = readdirSync("src", { recursive: true })
       .filter((f) => f.endsWith(".test.ts"))

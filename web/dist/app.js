@@ -1,1 +1,1 @@
-import"./chunk-PSLV5E7U.js";
+import"./chunk-7QDJ7JL5.js";

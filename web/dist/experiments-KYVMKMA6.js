@@ -1,1 +1,0 @@
-import{b as o,c as r}from"./chunk-3ABXQNKW.js";import"./chunk-4WL5435F.js";import"./chunk-A3G3DHSM.js";import"./chunk-KSAODOZ6.js";import"./chunk-3OANYCJH.js";import"./chunk-IX3JHYO3.js";import"./chunk-2DCONUVM.js";import"./chunk-QBUTA2YK.js";import"./chunk-NVHBDLTB.js";import"./chunk-V4NJS4MT.js";import"./chunk-PSLV5E7U.js";export{r as Experiments,o as useExperiments};

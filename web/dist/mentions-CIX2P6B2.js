@@ -1,1 +1,0 @@
-import{lb as o,mb as r}from"./chunk-V4NJS4MT.js";import"./chunk-PSLV5E7U.js";export{r as findMentions,o as listSegments};

@@ -1,1 +1,0 @@
-import{a as o,b as r}from"./chunk-FYDLF5C4.js";import"./chunk-UOENWX6U.js";import"./chunk-2DCONUVM.js";import"./chunk-KF4MCDD3.js";import"./chunk-44IVAHFV.js";import"./chunk-QBUTA2YK.js";import"./chunk-NVHBDLTB.js";import"./chunk-V4NJS4MT.js";import"./chunk-PSLV5E7U.js";export{r as ReviewActions,o as confirmCancel};

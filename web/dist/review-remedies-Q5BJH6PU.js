@@ -1,1 +1,0 @@
-import{a as o,b as r,c as m}from"./chunk-KF4MCDD3.js";import"./chunk-44IVAHFV.js";import"./chunk-QBUTA2YK.js";import"./chunk-NVHBDLTB.js";import"./chunk-V4NJS4MT.js";import"./chunk-PSLV5E7U.js";export{o as editActions,r as editAlternative,m as unblockActions};

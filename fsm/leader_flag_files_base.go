@@ -9,9 +9,12 @@ import (
 
 // This file finds the definition from which an item of the flag files was edited. Apply must never reach it.
 
-// baseOf returns the definition from which the files were edited, and its revision. That is their record, unless they were exported later.
-// It returns nil if there is neither.
+// baseOf returns the definition from which the files were edited, and its revision. That is their record, unless they were exported later
+// or the caller keeps its own. It returns nil if there is none.
 func (m *filesMerger) baseOf(h itemHistory, r fileRecord) (base []byte, seen uint64) {
+	if base, isGiven := m.Bases[h.node]; isGiven {
+		return base.Definition, base.Revision
+	}
 	f := r.of(m.Applier)
 	if !m.Keeps() {
 		return h.recordedDefinition(f), 0

@@ -36,7 +36,7 @@ var scopeDecisions = map[string]scopeDecision{
 	"Guard":        {unlimited: "Get List", limited: "Cancel Measure Accept"},
 	"Inbox":        {unlimited: "Get"},
 	"History":      {unlimited: "EvaluateAt Changes DiffRevert", limited: "Revert"},
-	"Manifest":     {unlimited: "Diff Export", limited: "Apply"},
+	"Manifest":     {unlimited: "Diff Export Merge", limited: "Apply"},
 	"Member":       {unlimited: "List", denied: "Offboard"},
 	"Notification": {denied: "Create Update Get List Delete Test Reencrypt Health"},
 	"Promotion":    {unlimited: "Get List Compare Drift", limited: "Create Move"},

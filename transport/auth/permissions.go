@@ -83,6 +83,7 @@ var Procedures = map[string]Permission{
 	hoistv1connect.ManifestServiceApplyProcedure:  {Verb: fsm.Batch{}.Verb()},
 	hoistv1connect.ManifestServiceDiffProcedure:   {Verb: fsm.VerbReadConfig},
 	hoistv1connect.ManifestServiceExportProcedure: {Verb: fsm.VerbReadConfig},
+	hoistv1connect.ManifestServiceMergeProcedure:  {Verb: fsm.VerbReadConfig},
 
 	hoistv1connect.ClusterServiceStatusProcedure:   {Verb: fsm.VerbReadCluster},
 	hoistv1connect.ClusterServiceMembersProcedure:  {Verb: fsm.VerbReadCluster},

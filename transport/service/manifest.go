@@ -70,3 +70,12 @@ func (s manifestService) Diff(ctx context.Context, r *hoistv1.DiffRequest) (*hoi
 	restoreExtractedFlags(ctx, r.GetManifest())
 	return s.ops.Diff(ctx, s.store.State(), caller, r)
 }
+
+// Merge combines an edit of one flag or segment with the stored definition.
+func (s manifestService) Merge(ctx context.Context, r *hoistv1.MergeRequest) (*hoistv1.MergeResponse, error) {
+	caller, err := s.beginRead(ctx, r.GetRead())
+	if err != nil {
+		return nil, err
+	}
+	return s.ops.Merge(ctx, s.store.State(), caller, r)
+}

@@ -21,6 +21,7 @@ type api struct {
 	templates     hoistv1connect.TemplateServiceClient
 	segments      hoistv1connect.SegmentServiceClient
 	flags         hoistv1connect.FlagServiceClient
+	manifests     hoistv1connect.ManifestServiceClient
 	changes       hoistv1connect.ChangeServiceClient
 	notifications hoistv1connect.NotificationServiceClient
 
@@ -40,6 +41,7 @@ func newAPI(f *failover) *api {
 		templates:     hoistv1connect.NewTemplateServiceClient(f, placeholderURL, option),
 		segments:      hoistv1connect.NewSegmentServiceClient(f, placeholderURL, option),
 		flags:         hoistv1connect.NewFlagServiceClient(f, placeholderURL, option),
+		manifests:     hoistv1connect.NewManifestServiceClient(f, placeholderURL, option),
 		changes:       hoistv1connect.NewChangeServiceClient(f, placeholderURL, option),
 		notifications: hoistv1connect.NewNotificationServiceClient(f, placeholderURL, option),
 	}

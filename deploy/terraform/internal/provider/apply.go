@@ -23,6 +23,15 @@ func (r *objectResource) Create(ctx context.Context, req resource.CreateRequest,
 		return
 	}
 	resp.State.Raw = tftypes.NewValue(req.Plan.Raw.Type(), r.withOutputs(state, w))
+	resp.Diagnostics.Append(resp.Private.SetKey(ctx, memoKey, mustEncode(w.memoAfter()))...)
+}
+
+// memoAfter returns the memo after a successful creation or update.
+func (w *write) memoAfter() memo {
+	if w.current == nil {
+		return memo{AppliedRevision: w.revision}
+	}
+	return memo{Unknown: w.current.Unknown, AppliedRevision: max(w.revision, w.current.revision)}
 }
 
 // withOutputs fills in the planned values that are unknown until the write.
@@ -51,8 +60,7 @@ func (r *objectResource) Update(ctx context.Context, req resource.UpdateRequest,
 	w := &write{prior: prior, planned: planned, seen: readMemo(ctx, req.Private, &resp.Diagnostics)}
 	if r.apply(ctx, w, &resp.Diagnostics) {
 		resp.State.Raw = tftypes.NewValue(req.Plan.Raw.Type(), r.withOutputs(state, w))
-		w.seen.Imported = false
-		resp.Diagnostics.Append(resp.Private.SetKey(ctx, memoKey, mustEncode(w.seen))...)
+		resp.Diagnostics.Append(resp.Private.SetKey(ctx, memoKey, mustEncode(w.memoAfter()))...)
 	}
 }
 
@@ -82,10 +90,13 @@ func (r *objectResource) apply(ctx context.Context, w *write, diags *diag.Diagno
 // maxWriteAttempts limits how often an object is read again because it changed between the read and the write.
 const maxWriteAttempts = 3
 
-// execute sends a write. An existing object is read first and compared with the state on which the plan is based, and the write then
-// requires the revision that was read. Comparing content instead of the plan's revision lets a rollout complete in between.
+// execute sends a write. An existing object is read first, and compared or merged with the state on which the plan is based. The write
+// then requires the revision that was read. Using the content instead of the plan's revision lets a rollout complete in between.
 func (r *objectResource) execute(ctx context.Context, w *write) error {
 	ctx = inTenant(ctx, w.target().text("tenant"))
+	if w.prior == nil && r.isMerged() {
+		return r.putMerged(ctx, w)
+	}
 	if w.prior == nil {
 		return r.put(ctx, r.api, w)
 	}
@@ -97,6 +108,8 @@ func (r *objectResource) execute(ctx context.Context, w *write) error {
 			return err
 		case current == nil && w.planned == nil:
 			return nil
+		case current == nil && r.isMerged():
+			return &rejection{r.label(w.prior) + " was deleted outside Terraform", deletedRemedy}
 		case current == nil:
 			return stalePlanError(r.label(w.prior) + " was deleted")
 		case conflict != nil && current.revision == w.current.revision: // it has another cause, such as a rollout
@@ -112,6 +125,9 @@ func (r *objectResource) execute(ctx context.Context, w *write) error {
 
 // modify updates or deletes the object in w.current, unless that would overwrite an edit that the plan did not show.
 func (r *objectResource) modify(ctx context.Context, w *write) error {
+	if r.isMerged() {
+		return r.modifyMerged(ctx, w)
+	}
 	pending := r.fields
 	if w.planned != nil {
 		pending = r.differences(w.planned, w.current.definition)

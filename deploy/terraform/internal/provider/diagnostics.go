@@ -39,7 +39,7 @@ func errorText(err error) string {
 	if hint := client.Info(err).GetHint(); hint != "" {
 		text += "\n\nHint: " + hint
 	} else if connect.CodeOf(err) == connect.CodeUnimplemented {
-		text += "\n\nHint: the address must be that of a hoist server, not of an edge"
+		text += "\n\nHint: the address must be that of a hoist server, not of an edge, and the server must not be older than the provider"
 	}
 	return text
 }

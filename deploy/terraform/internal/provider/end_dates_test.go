@@ -91,7 +91,8 @@ locals {
 		require.Equal(t, 2*step.mentions, strings.Count(w.runCLI("export"), "acme"), step.until)
 	}
 	w.replaceInConfig(`"acme"]`, `"acme", "hooli"]`, "{ acme", `{ hooli = "2020-01-01T00:00:00Z", acme`)
-	require.Equal(t, 2, strings.Count(fmt.Sprint(w.plan().warnings), `"hooli" is left out`))
+	warnings := fmt.Sprint(w.plan().warnings)
+	require.Equal(t, 2, strings.Count(warnings, `"hooli" (2020-`), warnings)
 	w.apply()
 }
 
@@ -113,8 +114,7 @@ locals {
 	w.runCLI("flag", "target", "trial", "on", "hooli", "--until", "none")
 	w.runCLI("flag", "undo", "trial")
 	w.apply()
-	require.NotRegexp(t, "acme|hooli", w.runCLI("export"))
-	require.Equal(t, 1, strings.Count(w.runCLI("export"), "globex"), "the removal of an undated key is drift only in the segment")
+	require.NotRegexp(t, "acme|globex|hooli", w.runCLI("export"))
 	require.Empty(t, w.plan().changes)
 
 	w.replaceInConfig("null", `{ hooli = "none" }`)
@@ -126,8 +126,8 @@ locals {
 	require.Empty(t, w.plan().changes)
 
 	w.replaceInConfig("null", `{ acme = "none" }`)
-	w.apply()
-	require.Equal(t, 2, strings.Count(w.runCLI("export"), "acme"))
+	require.Equal(t, 2, strings.Count(fmt.Sprint(w.requireApplyFails().errors), "would undo a newer write"))
+	require.NotContains(t, w.runCLI("export"), "acme")
 }
 
 func TestEndDates_RecreationKeepsUndeclaredDates(t *testing.T) {
@@ -146,7 +146,7 @@ locals {
 	require.Eventually(t, func() bool { return !strings.Contains(w.runCLI("export"), "hooli") }, time.Minute, 200*time.Millisecond)
 	w.runCLI("flag", "delete", "trial")
 	w.runCLI("segment", "delete", "trial")
-	w.apply()
+	w.apply("-replace=hoist_flag.trial", "-replace=hoist_segment.trial")
 	exported := w.runCLI("export")
 	require.Equal(t, []int{2, 2}, []int{strings.Count(exported, "2998-"), strings.Count(exported, "globex")})
 	require.NotContains(t, exported, "hooli")

@@ -40,21 +40,21 @@ var flagType = &objectType{
 	reviewable:  true,
 	canonical:   canonicalFlag,
 	check:       checkFlag,
+	decodeItem:  decodeFlagItem,
 	read:        readFlag,
 	put:         putFlag,
 	remove:      removeFlag,
-}
-
-// flagSnapshot is a flag as stored, including the results of rollouts.
-type flagSnapshot struct {
-	stored *evaluator.Flag
-	killed bool
 }
 
 // decodeFlag decodes a flag in the short or the long form.
 func decodeFlag(d document) (*evaluator.Flag, error) {
 	flag, _, err := shortform.DecodeFlag(flagFields.encode(d))
 	return flag, err
+}
+
+func decodeFlagItem(d document) (enddate.Item, error) {
+	flag, err := decodeFlag(d)
+	return enddate.Of(flag), err
 }
 
 func checkFlag(d document) error {
@@ -148,7 +148,11 @@ func inheritBuckets(f, old *evaluator.Flag) *evaluator.Flag {
 
 // mapSplits returns f with each split replaced by a copy that edit has changed. It does not modify f.
 func mapSplits(f *evaluator.Flag, edit func(part string, s *evaluator.Split)) *evaluator.Flag {
-	for _, part := range servingParts(f) {
+	parts := []string{model.TargetDefault}
+	for _, rule := range f.Rules {
+		parts = append(parts, model.TargetRule+rule.ID)
+	}
+	for _, part := range parts {
 		if serve := model.ServeAt(f, part); serve != nil && serve.Split != nil {
 			changed := *serve
 			changed.Split = new(*serve.Split)
@@ -173,35 +177,18 @@ func readFlag(ctx context.Context, a *api, declared document) (*snapshot, error)
 	if err != nil {
 		return nil, err
 	}
-	s := &snapshot{
-		revision: state.GetRevision(),
-		flag:     &flagSnapshot{stored, state.GetKilled()},
-		memo:     memo{Unknown: hasUnknownFields(state.GetFlag())},
-	}
-	return s, hideResults(ctx, a, declared, s)
+	s := itemSnapshot(enddate.Of(stored), state.GetRevision(), hasUnknownFields(state.GetFlag()))
+	s.isKilled = state.GetKilled()
+	return s, nil
 }
 
 func putFlag(ctx context.Context, a *api, w *write) error {
-	flag, err := decodeFlag(w.planned)
+	flag, err := evaluator.DecodeFlag(w.merged)
 	if err != nil {
 		return err
 	}
-	if w.current != nil {
-		if flag, err = keepResults(flag, w); err != nil {
-			return err
-		}
-		stored := w.current.flag.stored
-		if flag, err = withFormerDates(ctx, a.flags.History, w, flag, stored); err != nil {
-			return err
-		}
-		if w.isStored(enddate.Of(flag), enddate.Of(stored)) {
-			return nil
-		}
-		if w.current.flag.killed && !bytes.Equal(servedWhenKilled(flag), servedWhenKilled(stored)) {
-			return killedError(flag.Key, "change what the kill serves")
-		}
-	} else if flag, err = withFormerDates(ctx, a.flags.History, w, flag, nil); err != nil {
-		return err
+	if w.current != nil && w.current.isKilled && !bytes.Equal(servedWhenKilled(flag), servedWhenKilled(w.current.item.Flag)) {
+		return killedError(flag.Key, "change what the kill serves")
 	}
 	options := w.options()
 	options.Confirmed = w.planned.isTrue(forceField.name)
@@ -239,7 +226,7 @@ func killedError(key, effect string) error {
 
 func removeFlag(ctx context.Context, a *api, w *write) error {
 	key := w.prior.text("key")
-	if w.current.flag.killed { // a replacement would start without the kill
+	if w.current.isKilled { // a replacement would start without the kill
 		return killedError(key, "delete the flag together with its kill")
 	}
 	options := w.options()

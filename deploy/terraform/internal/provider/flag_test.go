@@ -3,6 +3,7 @@ package provider_test
 import (
 	"fmt"
 	"regexp"
+	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -90,7 +91,7 @@ resource "hoist_flag" "beta" {
 	require.Empty(t, w.plan().changes)
 
 	w.runCLI("flag", "rule", "disable", "beta", "all")
-	require.Contains(t, w.plan().warnings["hoist_flag.beta"], "A disable set")
+	require.Contains(t, w.plan().warnings["hoist_flag.beta"], "The configuration is behind")
 }
 
 func TestFlag_KeepsKill(t *testing.T) {
@@ -136,34 +137,34 @@ func TestFlag_KeepsLiveAndCompletedRollouts(t *testing.T) {
 	require.Contains(t, w.requireApplyFails().errors["hoist_flag.color"], "rollout/"+color+" controls its default")
 	require.Regexp(t, `"second".*rollout/`+limit, w.flagJSON("limit"))
 
-	// The rollouts complete between the plan and the apply. Only the change that the plan did not show as overwriting a result fails.
+	// The rollouts complete between the plan and the apply. Only the change that would overwrite a result fails.
 	w.replaceInConfig(`"second"`, `"third"`)
 	w.plan("-out=saved")
 	w.completeRollout(color)
 	w.completeRollout(limit)
-	require.Regexp(t, `A rollout set default to "green" .* after the plan was made`,
+	require.Regexp(t, `would undo a newer write.*rollout`,
 		w.requireApplyFails("saved").errors["hoist_flag.color"])
 	require.Regexp(t, `"third".*"value":7`, w.flagJSON("limit"))
 
 	w.completeRollout(w.startRolloutHeldAt10Percent("color", "variant: blue", "rule:staff"))
 	w.replaceInConfig(`jsonencode("blue")`, `jsonencode("red")`, `"third"`, `"fourth"`,
 		`operator = "exists"`, `operator = "exists", negate = true`)
+	require.Contains(t, w.requireApplyFails().errors["hoist_flag.color"], `it would serve "blue"`, "the result was chosen only for staff")
+	w.replaceInConfig(`, negate = true`, ``)
 	w.apply()
-	require.Regexp(t, `"fourth".*"negate":true.*"then":\{"variant":"blue"\}.*"default":\{"variant":"green"\}`, w.flagJSON("color"))
+	require.Regexp(t, `"fourth".*"then":\{"variant":"blue"\}.*"default":\{"variant":"green"\}`, w.flagJSON("color"))
 	kept := w.plan()
 	require.Empty(t, kept.changes)
-	require.Regexp(t, `A rollout set default to "green".* @ default =`, kept.warnings["hoist_flag.color"])
-	require.Regexp(t, `A rollout set rule:staff to "blue".* @ rules =`, kept.warnings["hoist_flag.color"])
-	require.Regexp(t, `A rollout set default to 7.* @ value =`, kept.warnings["hoist_flag.limit"])
+	require.Equal(t, 2, strings.Count(kept.warnings["hoist_flag.color"], "this is kept"), kept.warnings)
+	require.Contains(t, kept.warnings["hoist_flag.limit"], "this is kept")
 
-	// The configuration overwrites one result and adopts the others. A manual edit is drift.
-	w.replaceInConfig(`jsonencode("red")`, `jsonencode("blue")`, `then = "red"`, `then = "blue"`, `jsonencode(5)`, `jsonencode(7)`)
-	require.Contains(t, w.apply().warnings["hoist_flag.color"], `"green", and this change overwrites that`)
+	// The configuration adopts the results, and can then change them.
+	w.replaceInConfig(`jsonencode("red")`, `jsonencode("green")`, `then = "red"`, `then = "blue"`, `jsonencode(5)`, `jsonencode(7)`)
+	w.apply()
+	require.NotContains(t, w.plan().output, "is behind")
+	w.replaceInConfig(`jsonencode("green")`, `jsonencode("blue")`)
+	w.apply()
 	require.Contains(t, w.flagJSON("color"), `"default":{"variant":"blue"}`)
-	w.runCLI("flag", "set", "color", "--default", "green")
-	drifted := w.plan()
-	require.Equal(t, map[string]string{"hoist_flag.color": "update"}, drifted.changes)
-	require.NotContains(t, drifted.output, "is behind")
 }
 
 func TestFlag_ProtectedEnvironmentNeedsApproval(t *testing.T) {
@@ -197,7 +198,8 @@ resource "hoist_flag" "x" {
 	w.writeFile("imports.tf", "import {\n to = hoist_flag.x\n id = \"production/banner\"\n}")
 	w.replaceInConfig(`jsonencode("off")`, `jsonencode("on")`)
 	approve(w.requireApplyFails())
-	require.NotEqual(t, "update", w.plan().changes["hoist_flag.x"])
+	w.apply() // it only updates the state, so it needs no second request
+	require.Empty(t, w.plan().changes)
 	require.Contains(t, w.callAPI("FlagService/Get", `{"environment":"production","key":"banner"}`), `"default":{"variant":"on"}`)
 }
 
@@ -215,7 +217,7 @@ resource "hoist_flag" "pay" {
 }`)
 	w.apply()
 	w.runCLI("flag", "set", "pay", "--split", "on=60%")
-	require.Equal(t, map[string]string{"hoist_flag.pay": "update"}, w.plan().changes, "a raise is drift")
+	require.Empty(t, w.plan().changes, "a raise is kept too")
 	w.runCLI("flag", "set", "pay", "--split", "on=1%")
 	w.runCLI("flag", "rule", "disable", "pay", "staff")
 	w.runCLI("flag", "disable", "pay")
@@ -228,7 +230,9 @@ resource "hoist_flag" "pay" {
 
 	w.runCLI("flag", "enable", "pay")
 	w.runCLI("flag", "rule", "enable", "pay", "staff")
-	w.replaceInConfig(`"25%"`, `"50%"`, `"75%"`, `"50%"`)
+	w.replaceInConfig(`"25%"`, `"1%"`, `"75%"`, `"99%"`)
+	w.apply()
+	w.replaceInConfig(`"1%"`, `"50%"`, `"99%"`, `"50%"`)
 	w.apply()
 	require.Contains(t, w.flagJSON("pay"), `"weight":50000`)
 	w.replaceInConfig(`then = "on" }`, `then = "on" }, { id = "beta", if = [{ attribute = "beta", operator = "exists" }], then = "on" }`)
@@ -266,18 +270,20 @@ resource "hoist_flag" "pay" {
 
 	w.runCLI("flag", "rule", "remove", "pay", "blocked")
 	w.runCLI("flag", "target", "pay", "on", "mallory")
-	require.Equal(t, map[string]string{"hoist_flag.pay": "update"}, w.plan().changes, "a release is drift")
+	require.Empty(t, w.plan().changes)
 	w.runCLI("flag", "target", "pay", "on", "mallory", "--remove")
 	w.replaceInConfig(`"first"`, `"second"`, `"ann", `, `"ann", "carol", `, `attribute = "staff"`, `attribute = "employee"`)
+	require.Contains(t, w.requireApplyFails().errors["hoist_flag.pay"], `it would serve "on"`, "the configuration excludes blocked employees")
+	w.replaceInConfig(`{ id = "blocked"`, `# { id = "blocked"`)
 	w.apply()
 	stored := w.flagJSON("pay")
-	for _, text := range []string{`"second"`, `"carol"`, `"eve"`, `"blocked"`, `"employee"`} {
+	for _, text := range []string{`"second"`, `"carol"`, `"eve"`, `"employee"`} {
 		require.Contains(t, stored, text)
 	}
-	require.NotRegexp(t, `"bob"|"beta"`, stored)
+	require.NotRegexp(t, `"bob"|"beta"|"blocked"`, stored)
 	require.Empty(t, w.plan().changes)
 
 	w.replaceInConfig(`attribute = "beta"`, `attribute = "tester"`, "2999-", "2998-")
-	w.apply()
-	require.Regexp(t, `"bob".*"tester"`, w.flagJSON("pay"))
+	require.Contains(t, w.requireApplyFails().errors["hoist_flag.pay"], "would undo a newer write")
+	require.NotRegexp(t, `"bob"|"tester"`, w.flagJSON("pay"))
 }

@@ -4,7 +4,6 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
-	"regexp"
 	"strings"
 	"testing"
 
@@ -153,18 +152,12 @@ func TestResources_RepairDriftAndDeletion(t *testing.T) {
 	w := applyAllResources(t)
 	require.Empty(t, w.plan().changes)
 
-	before := regexp.MustCompile(`"flag":.*?"revision"`).FindString(w.flagJSON("theme"))
 	w.runCLI("env", "policy", "qa", "--protected") // omitted in the configuration
-	w.runCLI("flag", "set", "theme", "--description", "edited", "--owner", "intruder")
-	w.runCLI("flag", "enable", "plain")
-	w.runCLI("segment", "add", "beta", "eve")
 	w.runCLI("template", "put", "slow", "--default")
 	w.callAPI("NotificationService/Update", `{"key":"hook","url":"`+receiverURL+`/second"}`)
 	require.Equal(t, map[string]string{
-		"hoist_environment.x": "update", "hoist_flag.x": "update", "hoist_flag.plain": "update", "hoist_segment.x": "update",
-		"hoist_template.x": "update", "hoist_notification_target.x": "update",
+		"hoist_environment.x": "update", "hoist_template.x": "update", "hoist_notification_target.x": "update",
 	}, w.apply().changes)
-	require.Contains(t, w.flagJSON("theme"), before)
 	require.Empty(t, w.plan().changes)
 
 	oldSecret := w.stateAttribute("hoist_token.x", "secret")
@@ -192,8 +185,7 @@ func TestResources_UpdateAndReplace(t *testing.T) {
 	w.replaceInConfig(`"90d"`, `"30d"`, `approvers          = ["b", "a"]`, `protected = true`,
 		`approver_scopes`, `#`, `"90s"`, `"2m"`, `"adam"`, `terraform_data.late.output`,
 		`format = "json"`, `format = "slack"`, `secret = "0123456789abcdef"`, ``, `"87.5%", dark = "12.5%"`, `"50%", dark = "50%"`,
-		`"terraform" }`, `terraform_data.late.output }`, `jsonencode("off")`,
-		"jsonencode(\"on\")\n lifecycle { ignore_changes = [enabled] }")
+		`"terraform" }`, `terraform_data.late.output }`, `jsonencode("off")`, "jsonencode(\"on\")\n enabled = true")
 	require.Equal(t, map[string]string{
 		"terraform_data.late": "create", "hoist_token.x": "replace", "hoist_environment.x": "update", "hoist_template.x": "update",
 		"hoist_segment.x": "update", "hoist_notification_target.x": "update", "hoist_flag.x": "update", "hoist_flag.plain": "update",
@@ -227,12 +219,11 @@ func TestApply_KeepsEditsMadeAfterThePlan(t *testing.T) {
 
 	errors := w.requireApplyFails("saved").errors
 	require.Regexp(t, "^protected of .* changed after the plan was made", errors["hoist_environment.x"])
-	require.Regexp(t, "^include of .* changed after the plan was made", errors["hoist_segment.x"])
 	require.Regexp(t, "^default of .* changed after the plan was made", errors["hoist_template.x"])
 	require.Regexp(t, "^url of .* changed after the plan was made", errors["hoist_notification_target.x"])
-	require.Regexp(t, "enabled of flag .*plain changed after the plan was made", errors[""]) // a deletion has no address
+	require.Regexp(t, "flag .*plain changed after the plan was made", errors[""]) // a deletion has no address
 	require.Contains(t, w.flagJSON("plain"), `"enabled":true`)
-	require.Contains(t, w.runCLI("segment", "get", "beta", "-o", "json"), "eve")
+	require.Regexp(t, "(?s)bob.*eve|eve.*bob", w.runCLI("segment", "get", "beta", "-o", "json"))
 }
 
 func TestDestroy_KeepsUnmanagedContent(t *testing.T) {

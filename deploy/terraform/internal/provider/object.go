@@ -7,7 +7,6 @@ import (
 
 	"github.com/hashicorp/terraform-plugin-framework/diag"
 
-	"github.com/hoistflags/hoist/evaluator"
 	"github.com/hoistflags/hoist/fsm/replay/enddate"
 	hoistv1 "github.com/hoistflags/hoist/transport/api/hoist/v1"
 )
@@ -32,9 +31,12 @@ type objectType struct {
 	// checkPlan adds diagnostics about a planned resource, changed or not. prior is nil for a creation, and a is nil while the provider's
 	// settings are unknown. known reports whether planned has all configured values. It is optional.
 	checkPlan func(a *api, prior, planned document, known bool, diags *diag.Diagnostics)
+	// decodeItem returns the flag or segment in d. It is nil for the other types, whose drift an apply overwrites. See merge.go.
+	decodeItem func(d document) (enddate.Item, error)
 	// read returns the object with the identity in declared, or nil if it does not exist.
 	read func(ctx context.Context, a *api, declared document) (*snapshot, error)
-	// put creates the object if w.current is nil, and otherwise updates it. It must honor w.dryRun.
+	// put creates the object if w.current is nil, and otherwise updates it. It must honor w.dryRun. A type with decodeItem writes
+	// w.merged instead of w.planned.
 	put    func(ctx context.Context, a *api, w *write) error
 	remove func(ctx context.Context, a *api, w *write) error
 }
@@ -59,22 +61,25 @@ type snapshot struct {
 	definition document // canonical, and with outputs
 	revision   uint64
 	memo
-	flag    *flagSnapshot      // only for a flag
-	segment *evaluator.Segment // only for a segment: its stored definition
-	ended   enddate.Dates      // the declared keys that have expired; see end_dates.go
+	item     enddate.Item // of a flag or segment: the stored definition
+	isKilled bool
 }
 
 // memo is what a refresh records in Terraform's private state for the plan and the apply that follow.
 type memo struct {
 	// Unknown is set if the object has a field that this release of the provider would erase.
 	Unknown bool `json:"unknown,omitzero"`
-	// Results holds the results of rollouts that the state does not show, by the part of the flag. For example, a rollout has
-	// changed the default to on, while the configuration and the state still have off. See flag_results.go.
-	Results map[string]result `json:"results,omitempty"`
+
+	// The other fields concern only flags and segments.
+
+	// AppliedRevision is the revision of the object at the last apply or at the import. The configuration's author has not seen later writes.
+	AppliedRevision uint64 `json:"appliedRevision,omitzero"`
+	// Digest identifies the stored definition at the last refresh. It is empty after a write.
+	Digest string `json:"digest,omitzero"`
 	// Imported is set from an import until the first update. The state then shows the server's object, and not an earlier configuration.
 	Imported bool `json:"imported,omitzero"`
-	// Dropped has the keys with an entry in until that the refresh has removed from the state.
-	Dropped enddate.Dates `json:"dropped,omitempty"`
+	// IsUnread is set from an import until the refresh that fills in the state.
+	IsUnread bool `json:"isUnread,omitzero"`
 }
 
 // write is one attempt to create, update or delete an object.
@@ -84,11 +89,13 @@ type write struct {
 	current        *snapshot // nil for a creation
 	dryRun         bool
 	changeTitle    string
+	merged         []byte // of a flag or segment: the JSON of the definition to write
 
 	// Results.
 	outputs  document // values that the server chose; if it is set, a creation has taken effect even if the write failed
 	warnings []string
 	changeID string
+	revision uint64 // of the write, or 0 if nothing was written
 }
 
 // target returns the document that identifies the object.
@@ -112,14 +119,14 @@ func (w *write) options() *hoistv1.WriteOptions {
 
 // record notes the receipt of a write. It accepts nil.
 func (w *write) record(r *hoistv1.Receipt) {
-	w.changeID = r.GetChangeId()
+	w.changeID, w.revision = r.GetChangeId(), r.GetRevision()
 	for i, warning := range r.GetWarnings() {
 		if details := r.GetWarningDetails(); i >= len(details) || !details[i].GetInformational() {
 			w.warnings = append(w.warnings, warning)
 		}
 	}
 	if id := r.GetGuardId(); id != "" {
-		w.warnings = append(w.warnings, "guard "+id+" reverts this write if a metric fails; the next plan would then show it again")
+		w.warnings = append(w.warnings, "guard "+id+" reverts this write if a metric fails; the next plan would then warn of that")
 	}
 }
 

@@ -3,8 +3,6 @@ package provider
 import (
 	"context"
 	"errors"
-	"fmt"
-	"maps"
 	"slices"
 	"strings"
 
@@ -21,7 +19,8 @@ import (
 
 // objectResource implements a resource for an objectType.
 //
-// The state keeps the configuration's notation of every value that is equivalent to the server's. Other values are the server's.
+// The state keeps the configuration's notation of every value that is equivalent to the server's. Other values are the server's, except in
+// flags and segments; see merge.go.
 type objectResource struct {
 	*objectType
 	api *api // nil while the provider's settings are unknown
@@ -108,32 +107,48 @@ func (r *objectResource) Read(ctx context.Context, req resource.ReadRequest, res
 	if r.failed(&resp.Diagnostics, err, nil) || !r.configured(&resp.Diagnostics) {
 		return
 	}
-	current, err := r.fetch(inTenant(ctx, prior.text("tenant")), r.api, prior)
-	if r.failed(&resp.Diagnostics, err, prior) {
+	ctx, diags := inTenant(ctx, prior.text("tenant")), &resp.Diagnostics
+	current, err := r.fetch(ctx, r.api, prior)
+	if r.failed(diags, err, prior) {
 		return
+	}
+	seen := readMemo(ctx, req.Private, diags)
+	keepsState, isManaged := r.isMerged() && !seen.IsUnread, current != nil
+	if keepsState {
+		isManaged = r.warnOfDrift(ctx, prior, current, seen, diags)
+	}
+	if !isManaged {
+		resp.State.RemoveResource(ctx)
 	}
 	if current == nil {
-		resp.State.RemoveResource(ctx)
 		return
 	}
-	for _, f := range r.fields {
-		if !f.is(local) && prior[f.name] == nil {
-			state[f.name] = f.fromJSON(current.definition[f.name])
+	if !keepsState {
+		r.copyDefinition(state, prior, current.definition)
+		resp.State.Raw = tftypes.NewValue(req.State.Raw.Type(), state)
+	}
+	seen.Unknown, seen.IsUnread = current.Unknown, false
+	if r.isMerged() {
+		seen.Digest = current.digest()
+		if seen.AppliedRevision == 0 { // after an import, and in a state from before the provider recorded it
+			seen.AppliedRevision = current.revision
 		}
 	}
-	for _, f := range r.differences(prior, current.definition) {
-		state[f.name] = f.fromJSON(current.definition[f.name])
-	}
-	resp.State.Raw = tftypes.NewValue(req.State.Raw.Type(), state)
-	current.Imported = readMemo(ctx, req.Private, &resp.Diagnostics).Imported
-	resp.Diagnostics.Append(resp.Private.SetKey(ctx, memoKey, mustEncode(current.memo))...)
+	diags.Append(resp.Private.SetKey(ctx, memoKey, mustEncode(seen))...)
 	if current.Unknown {
-		resp.Diagnostics.AddWarning("The server is newer than the provider", unknownFieldsText(r.label(prior)))
+		diags.AddWarning("The server is newer than the provider", unknownFieldsText(r.label(prior)))
 	}
-	for _, part := range slices.Sorted(maps.Keys(current.Results)) {
-		resp.Diagnostics.AddAttributeWarning(path.Root(attributeOfPart(part, prior)), "The configuration is behind "+r.label(prior),
-			fmt.Sprintf("%s. Terraform keeps that until the configuration changes this part. Set it there to remove this warning.",
-				current.Results[part].describe(part)))
+}
+
+// copyDefinition sets the attributes of a state that are absent, or that differ in meaning from the server's definition.
+func (r *objectResource) copyDefinition(state attributes, prior, definition document) {
+	for _, f := range r.fields {
+		if !f.is(local) && prior[f.name] == nil {
+			state[f.name] = f.fromJSON(definition[f.name])
+		}
+	}
+	for _, f := range r.differences(prior, definition) {
+		state[f.name] = f.fromJSON(definition[f.name])
 	}
 }
 
@@ -174,5 +189,5 @@ func (r *objectResource) ImportState(ctx context.Context, req resource.ImportSta
 	for i, name := range r.identity {
 		resp.Diagnostics.Append(resp.State.SetAttribute(ctx, path.Root(name), parts[i])...)
 	}
-	resp.Diagnostics.Append(resp.Private.SetKey(ctx, memoKey, mustEncode(memo{Imported: true}))...)
+	resp.Diagnostics.Append(resp.Private.SetKey(ctx, memoKey, mustEncode(memo{Imported: true, IsUnread: true}))...)
 }

@@ -20,6 +20,7 @@ var segmentType = &objectType{
 	reviewable:  true,
 	canonical:   canonicalSegment,
 	check:       checkSegment,
+	decodeItem:  decodeSegmentItem,
 	read:        readSegment,
 	put:         putSegment,
 	remove:      removeSegment,
@@ -38,6 +39,11 @@ func canonicalSegment(d, reference document) (document, error) {
 		segment = merge.SegmentInStoredOrder(segment, old)
 	}
 	return segmentFields.decode(segment.Canonical()), nil
+}
+
+func decodeSegmentItem(d document) (enddate.Item, error) {
+	segment, err := evaluator.DecodeSegment(segmentFields.encode(d))
+	return enddate.Of(segment), err
 }
 
 func checkSegment(d document) error {
@@ -62,40 +68,12 @@ func readSegment(ctx context.Context, a *api, declared document) (*snapshot, err
 	if err != nil {
 		return nil, err
 	}
-	old, err := evaluator.DecodeSegment(segmentFields.encode(declared))
-	if err != nil {
-		return nil, err
-	}
-	ended, err := findEndedKeys(ctx, a.segments.History, declared, state.GetRevision(), old, segment)
-	if err != nil {
-		return nil, err
-	}
-	shown := hideEndDates(old, segment, ended, merge.Segment)
-	return &snapshot{definition: segmentFields.decode(shown.Canonical()), revision: state.GetRevision(), ended: ended,
-		segment: segment, memo: memo{Unknown: hasUnknownFields(state.GetSegment()), Dropped: shown.Unlisted(old.Until)}}, nil
+	return itemSnapshot(enddate.Of(segment), state.GetRevision(), hasUnknownFields(state.GetSegment())), nil
 }
 
 func putSegment(ctx context.Context, a *api, w *write) error {
-	segment, err := evaluator.DecodeSegment(segmentFields.encode(w.planned))
+	segment, err := evaluator.DecodeSegment(w.merged)
 	if err != nil {
-		return err
-	}
-	if w.current != nil {
-		prior, err := evaluator.DecodeSegment(segmentFields.encode(w.prior))
-		if err != nil {
-			return err
-		}
-		kept, err := w.keepExpiries(enddate.Of(segment), enddate.Of(prior))
-		if err != nil {
-			return err
-		}
-		if segment, err = withFormerDates(ctx, a.segments.History, w, kept.Segment, w.current.segment); err != nil {
-			return err
-		}
-		if w.isStored(enddate.Of(segment), enddate.Of(w.current.segment)) {
-			return nil
-		}
-	} else if segment, err = withFormerDates(ctx, a.segments.History, w, segment, nil); err != nil {
 		return err
 	}
 	done, err := a.segments.Put(ctx, &hoistv1.PutSegmentRequest{

@@ -39,6 +39,8 @@ const (
 	ManifestServiceDiffProcedure = "/hoist.v1.ManifestService/Diff"
 	// ManifestServiceExportProcedure is the fully-qualified name of the ManifestService's Export RPC.
 	ManifestServiceExportProcedure = "/hoist.v1.ManifestService/Export"
+	// ManifestServiceMergeProcedure is the fully-qualified name of the ManifestService's Merge RPC.
+	ManifestServiceMergeProcedure = "/hoist.v1.ManifestService/Merge"
 )
 
 // ManifestServiceClient is a client for the hoist.v1.ManifestService service.
@@ -49,6 +51,9 @@ type ManifestServiceClient interface {
 	Diff(context.Context, *v1.DiffRequest) (*v1.DiffResponse, error)
 	// Export returns the declared content, sorted by key.
 	Export(context.Context, *v1.ExportRequest) (*v1.ExportResponse, error)
+	// Merge combines an edit of one flag or segment with the stored definition, by the rules of Apply. It is for a caller that keeps its
+	// own record, such as the Terraform provider, and it writes nothing.
+	Merge(context.Context, *v1.MergeRequest) (*v1.MergeResponse, error)
 }
 
 // NewManifestServiceClient constructs a client for the hoist.v1.ManifestService service. By
@@ -80,6 +85,12 @@ func NewManifestServiceClient(httpClient connect.HTTPClient, baseURL string, opt
 			connect.WithSchema(manifestServiceMethods.ByName("Export")),
 			connect.WithClientOptions(opts...),
 		),
+		merge: connect.NewClient[v1.MergeRequest, v1.MergeResponse](
+			httpClient,
+			baseURL+ManifestServiceMergeProcedure,
+			connect.WithSchema(manifestServiceMethods.ByName("Merge")),
+			connect.WithClientOptions(opts...),
+		),
 	}
 }
 
@@ -88,6 +99,7 @@ type manifestServiceClient struct {
 	apply  *connect.Client[v1.ApplyRequest, v1.ApplyResponse]
 	diff   *connect.Client[v1.DiffRequest, v1.DiffResponse]
 	export *connect.Client[v1.ExportRequest, v1.ExportResponse]
+	merge  *connect.Client[v1.MergeRequest, v1.MergeResponse]
 }
 
 // Apply calls hoist.v1.ManifestService.Apply.
@@ -117,6 +129,15 @@ func (c *manifestServiceClient) Export(ctx context.Context, req *v1.ExportReques
 	return nil, err
 }
 
+// Merge calls hoist.v1.ManifestService.Merge.
+func (c *manifestServiceClient) Merge(ctx context.Context, req *v1.MergeRequest) (*v1.MergeResponse, error) {
+	response, err := c.merge.CallUnary(ctx, connect.NewRequest(req))
+	if response != nil {
+		return response.Msg, err
+	}
+	return nil, err
+}
+
 // ManifestServiceHandler is an implementation of the hoist.v1.ManifestService service.
 type ManifestServiceHandler interface {
 	// Apply atomically writes what the manifest has changed since its last apply.
@@ -125,6 +146,9 @@ type ManifestServiceHandler interface {
 	Diff(context.Context, *v1.DiffRequest) (*v1.DiffResponse, error)
 	// Export returns the declared content, sorted by key.
 	Export(context.Context, *v1.ExportRequest) (*v1.ExportResponse, error)
+	// Merge combines an edit of one flag or segment with the stored definition, by the rules of Apply. It is for a caller that keeps its
+	// own record, such as the Terraform provider, and it writes nothing.
+	Merge(context.Context, *v1.MergeRequest) (*v1.MergeResponse, error)
 }
 
 // NewManifestServiceHandler builds an HTTP handler from the service implementation. It returns the
@@ -152,6 +176,12 @@ func NewManifestServiceHandler(svc ManifestServiceHandler, opts ...connect.Handl
 		connect.WithSchema(manifestServiceMethods.ByName("Export")),
 		connect.WithHandlerOptions(opts...),
 	)
+	manifestServiceMergeHandler := connect.NewUnaryHandlerSimple(
+		ManifestServiceMergeProcedure,
+		svc.Merge,
+		connect.WithSchema(manifestServiceMethods.ByName("Merge")),
+		connect.WithHandlerOptions(opts...),
+	)
 	return "/hoist.v1.ManifestService/", http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		switch r.URL.Path {
 		case ManifestServiceApplyProcedure:
@@ -160,6 +190,8 @@ func NewManifestServiceHandler(svc ManifestServiceHandler, opts ...connect.Handl
 			manifestServiceDiffHandler.ServeHTTP(w, r)
 		case ManifestServiceExportProcedure:
 			manifestServiceExportHandler.ServeHTTP(w, r)
+		case ManifestServiceMergeProcedure:
+			manifestServiceMergeHandler.ServeHTTP(w, r)
 		default:
 			http.NotFound(w, r)
 		}
@@ -179,4 +211,8 @@ func (UnimplementedManifestServiceHandler) Diff(context.Context, *v1.DiffRequest
 
 func (UnimplementedManifestServiceHandler) Export(context.Context, *v1.ExportRequest) (*v1.ExportResponse, error) {
 	return nil, connect.NewError(connect.CodeUnimplemented, errors.New("hoist.v1.ManifestService.Export is not implemented"))
+}
+
+func (UnimplementedManifestServiceHandler) Merge(context.Context, *v1.MergeRequest) (*v1.MergeResponse, error) {
+	return nil, connect.NewError(connect.CodeUnimplemented, errors.New("hoist.v1.ManifestService.Merge is not implemented"))
 }

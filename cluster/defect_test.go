@@ -174,15 +174,15 @@ func TestSnapshot_ThatDoesNotLoadReplacesNothing(t *testing.T) {
 	s.open(t)
 	require.Equal(t, []string{"off", "on"}, []string{s.serves("first"), s.serves("later-3")})
 	s.stop()
-	_, err := cluster.Recover(s.config.DataDir)
+	_, err := cluster.Recover(s.config.DataDir, cluster.RecoverOptions{})
 	require.ErrorContains(t, err, fmt.Sprint("--stop-before ", cause))
-	_, err = cluster.RecoverWith(s.config.DataDir, cluster.RecoverOptions{StopBefore: cause + 1})
+	_, err = cluster.Recover(s.config.DataDir, cluster.RecoverOptions{StopBefore: cause + 1})
 	require.ErrorContains(t, err, fmt.Sprint("--stop-before ", cause))
-	_, err = cluster.RecoverWith(s.config.DataDir, cluster.RecoverOptions{StopBefore: good})
+	_, err = cluster.Recover(s.config.DataDir, cluster.RecoverOptions{StopBefore: good})
 	require.ErrorContains(t, err, "no longer stored")
-	_, err = cluster.RecoverWith(s.config.DataDir, cluster.RecoverOptions{StopBefore: 1000})
+	_, err = cluster.Recover(s.config.DataDir, cluster.RecoverOptions{StopBefore: 1000})
 	require.ErrorContains(t, err, "not in the log")
-	_, err = cluster.RecoverWith(s.config.DataDir, cluster.RecoverOptions{StopBefore: cause})
+	_, err = cluster.Recover(s.config.DataDir, cluster.RecoverOptions{StopBefore: cause})
 	require.NoError(t, err)
 
 	s.open(t)
@@ -252,7 +252,7 @@ func TestOpen_KeepsDataIfNoSnapshotLoads(t *testing.T) {
 	require.Empty(t, aside)
 	require.Contains(t, s.findings(cluster.SeverityProblem), "--recompute-hash")
 
-	_, err = cluster.RecoverWith(s.config.DataDir, cluster.RecoverOptions{RecomputeHash: true})
+	_, err = cluster.Recover(s.config.DataDir, cluster.RecoverOptions{RecomputeHash: true})
 	require.NoError(t, err)
 	s.config.PeerAddr, s.config.GossipAddr, s.config.Join = "", "", nil
 	s.open(t)
@@ -319,7 +319,7 @@ func TestRecover_StopBeforeKeepsOrNamesMitigations(t *testing.T) {
 	)
 	require.Contains(t, s.failsToOpen(), fmt.Sprint("--stop-before ", cause))
 
-	r, err := cluster.RecoverWith(s.config.DataDir, cluster.RecoverOptions{StopBefore: cause})
+	r, err := cluster.Recover(s.config.DataDir, cluster.RecoverOptions{StopBefore: cause})
 	require.NoError(t, err)
 	require.Contains(t, r.Rewind.Discarded[0],
 		fmt.Sprintf("revision %d: flag.put of flag %s in default/dev, by ada", cause, fault.PanicMarker))
@@ -348,7 +348,7 @@ func TestRecover_StopBeforeUsesOlderSnapshot(t *testing.T) {
 	s.write(fsm.Kill{Scope: dev, Key: "first"})
 	s.snapshot()
 	s.stop()
-	_, err := cluster.RecoverWith(s.config.DataDir, cluster.RecoverOptions{StopBefore: cause})
+	_, err := cluster.Recover(s.config.DataDir, cluster.RecoverOptions{StopBefore: cause})
 	require.NoError(t, err)
 	s.open(t)
 	require.Equal(t, []string{"off", "on", ""}, []string{s.serves("first"), s.serves("kept"), s.serves("discarded")})

@@ -45,10 +45,7 @@ type RecoverOptions struct {
 //
 // Every entry in the local log is treated as committed, and entries that only the lost servers had are lost. The cluster gets a new ID, so
 // that returning servers cannot outvote it, and a new epoch, so that clients reload their data. An audit event records the recovery.
-func Recover(dir string) (Recovery, error) { return RecoverWith(dir, RecoverOptions{}) }
-
-// RecoverWith is Recover with options.
-func RecoverWith(dir string, options RecoverOptions) (r Recovery, err error) {
+func Recover(dir string, options RecoverOptions) (r Recovery, err error) {
 	logger := newRaftLogger(slog.New(slog.DiscardHandler))
 	stores, _, err := storage.Open(dir, "", logger)
 	if err != nil {

@@ -167,7 +167,7 @@ func TestRecover_SurvivorFormsNewCluster(t *testing.T) {
 	for _, f := range seen.Findings {
 		require.NotEqual(t, cluster.SeverityProblem, f.Severity, f.What)
 	}
-	r, err := cluster.Recover(dir)
+	r, err := cluster.Recover(dir, cluster.RecoverOptions{})
 	require.NoError(t, err)
 	require.NotEqual(t, seen.ClusterID, r.ClusterID)
 
@@ -205,14 +205,14 @@ func TestRecover_EmptyServersJoinInAnyOrder(t *testing.T) {
 
 	before, err := cluster.Inspect(survivor.config.DataDir)
 	require.NoError(t, err)
-	preview, err := cluster.RecoverWith(survivor.config.DataDir, cluster.RecoverOptions{DryRun: true})
+	preview, err := cluster.Recover(survivor.config.DataDir, cluster.RecoverOptions{DryRun: true})
 	require.NoError(t, err)
 	require.True(t, hasFlag(preview.State, "first"))
 	after, err := cluster.Inspect(survivor.config.DataDir)
 	require.NoError(t, err)
 	require.Equal(t, []any{before.ClusterID, before.Snapshot, before.Last}, []any{after.ClusterID, after.Snapshot, after.Last})
 
-	r, err := cluster.RecoverWith(survivor.config.DataDir, cluster.RecoverOptions{Freeze: true})
+	r, err := cluster.Recover(survivor.config.DataDir, cluster.RecoverOptions{Freeze: true})
 	require.NoError(t, err)
 	survivor.open(t)
 	late.open(t)

@@ -151,7 +151,7 @@ func saveCompressed(state *fsm.State, to io.Writer) error {
 	return errors.Join(state.Save(fault.SnapshotWriter(w)), w.Close())
 }
 
-// verifyCompressed is fsm.VerifySnapshot for a compressed snapshot. On success it has read r to its end.
+// verifyCompressed returns the error that loading a compressed snapshot would return. On success it has read r to its end.
 func verifyCompressed(r io.Reader, loadedUpTo uint64, reserve func(bytes int64) error) error {
 	_, err := summarizeCompressed(r, loadedUpTo, reserve)
 	return err

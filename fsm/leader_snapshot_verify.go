@@ -11,23 +11,17 @@ import (
 // recordMemoryFactor estimates the memory that decoding and compiling a record takes, as a multiple of its size.
 const recordMemoryFactor = 8
 
-// VerifySnapshot returns the error that Store.Load would return for a snapshot, without building the state. It runs the loader on one
-// record at a time and drops the result, so it needs little more memory than the largest record.
-//
-// Definitions that were last written at or before the revision loadedUpTo are known to compile, and are only hashed. reserve is called
-// with the estimated bytes of memory whenever that estimate grows. Its error ends the verification and is returned unchanged.
-func VerifySnapshot(r io.Reader, loadedUpTo uint64, reserve func(bytes int64) error) error {
-	_, err := SummarizeSnapshot(r, loadedUpTo, reserve)
-	return err
-}
-
 // SnapshotSummary holds what the methods of the same names return for the state in a snapshot.
 type SnapshotSummary struct {
 	Size       int64
 	DomainHash string
 }
 
-// SummarizeSnapshot is VerifySnapshot, and also describes the state.
+// SummarizeSnapshot describes the state in a snapshot, or returns the error that Store.Load would return, without building the state. It
+// runs the loader on one record at a time and drops the result, so it needs little more memory than the largest record.
+//
+// Definitions that were last written at or before the revision loadedUpTo are known to compile, and are only hashed. reserve is called
+// with the estimated bytes of memory whenever that estimate grows. Its error ends the verification and is returned unchanged.
 func SummarizeSnapshot(r io.Reader, loadedUpTo uint64, reserve func(bytes int64) error) (SnapshotSummary, error) {
 	v := &snapshotVerifier{snapshotLoader: newSnapshotLoader(r), loadedUpTo: loadedUpTo}
 	v.dropsItems = true

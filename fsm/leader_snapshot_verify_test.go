@@ -18,21 +18,26 @@ import (
 
 func unlimitedMemory(int64) error { return nil }
 
-// loadAndVerify loads a snapshot into a store. It panics if VerifySnapshot has another result.
+func verifySnapshot(r io.Reader, loadedUpTo uint64, reserve func(bytes int64) error) error {
+	_, err := fsm.SummarizeSnapshot(r, loadedUpTo, reserve)
+	return err
+}
+
+// loadAndVerify loads a snapshot into a store. It panics if SummarizeSnapshot has another result.
 func loadAndVerify(store *fsm.Store, saved []byte) error {
-	loadErr, verifyErr := store.Load(bytes.NewReader(saved)), fsm.VerifySnapshot(bytes.NewReader(saved), 0, unlimitedMemory)
+	loadErr, verifyErr := store.Load(bytes.NewReader(saved)), verifySnapshot(bytes.NewReader(saved), 0, unlimitedMemory)
 	if (loadErr == nil) != (verifyErr == nil) {
-		panic(fmt.Sprintf("Load returns %v, but VerifySnapshot returns %v", loadErr, verifyErr))
+		panic(fmt.Sprintf("Load returns %v, but SummarizeSnapshot returns %v", loadErr, verifyErr))
 	}
 	return loadErr
 }
 
-func TestVerifySnapshot_AcceptsSampleWithoutCompiling(t *testing.T) {
+func TestSummarizeSnapshot_AcceptsSampleWithoutCompiling(t *testing.T) {
 	n := buildSampleLog(t)
-	require.NoError(t, fsm.VerifySnapshot(bytes.NewReader(n.saveSnapshot()), n.store.State().Index(), unlimitedMemory))
+	require.NoError(t, verifySnapshot(bytes.NewReader(n.saveSnapshot()), n.store.State().Index(), unlimitedMemory))
 }
 
-func TestVerifySnapshot_DetectsWrongHash(t *testing.T) {
+func TestSummarizeSnapshot_DetectsWrongHash(t *testing.T) {
 	n := newNode(t)
 	n.putFlags(flagServingOff("f"))
 	hash := n.store.State().FullHash()
@@ -64,7 +69,7 @@ func liveHeapBytes() int64 {
 	return int64(stats.HeapAlloc)
 }
 
-func TestVerifySnapshot_KeepsLittleMemory(t *testing.T) {
+func TestSummarizeSnapshot_KeepsLittleMemory(t *testing.T) {
 	n := newNode(t)
 	for i := range 200 {
 		segment := &evaluator.Segment{Key: fmt.Sprint("s", i)}
@@ -75,7 +80,7 @@ func TestVerifySnapshot_KeepsLittleMemory(t *testing.T) {
 	}
 	saved := n.saveSnapshot()
 	input, before, reserved := &heapSampler{Reader: bytes.NewReader(saved)}, liveHeapBytes(), int64(0)
-	require.NoError(t, fsm.VerifySnapshot(input, 0, func(bytes int64) error {
+	require.NoError(t, verifySnapshot(input, 0, func(bytes int64) error {
 		reserved = bytes
 		return nil
 	}))
@@ -86,18 +91,18 @@ func TestVerifySnapshot_KeepsLittleMemory(t *testing.T) {
 	runtime.KeepAlive(n)
 
 	short := errors.New("no memory")
-	require.Same(t, short, fsm.VerifySnapshot(bytes.NewReader(saved), 0, func(int64) error { return short }))
+	require.Same(t, short, verifySnapshot(bytes.NewReader(saved), 0, func(int64) error { return short }))
 }
 
-func TestVerifySnapshot_CompilesOnlyDefinitionsThatWereNotLoaded(t *testing.T) {
+func TestSummarizeSnapshot_CompilesOnlyDefinitionsThatWereNotLoaded(t *testing.T) {
 	n := newNode(t)
 	n.putFlags(flagServingOff("f"))
 	saved := bytes.ReplaceAll(n.saveSnapshot(), []byte(`{"variant":"off"}`), []byte(`{"variant":"bad"}`))
-	require.ErrorContains(t, fsm.VerifySnapshot(withChecksum(saved), n.index()-1, unlimitedMemory), `flag "f"`)
-	require.ErrorContains(t, fsm.VerifySnapshot(withChecksum(saved), n.index(), unlimitedMemory), "the records hash to")
+	require.ErrorContains(t, verifySnapshot(withChecksum(saved), n.index()-1, unlimitedMemory), `flag "f"`)
+	require.ErrorContains(t, verifySnapshot(withChecksum(saved), n.index(), unlimitedMemory), "the records hash to")
 }
 
-func TestVerifySnapshot_AcceptsUncommittedWrites(t *testing.T) {
+func TestSummarizeSnapshot_AcceptsUncommittedWrites(t *testing.T) {
 	for name, write := range map[string]fsm.Command{
 		"parts":     batchOf601FlagsAndBetaSegment(t),
 		"fragments": fsm.PutSegment{Scope: dev, Segment: &evaluator.Segment{Key: "s", Include: longKeysInRange(0, 2000)}},
@@ -108,20 +113,20 @@ func TestVerifySnapshot_AcceptsUncommittedWrites(t *testing.T) {
 			require.Greater(t, len(proposals), 2)
 			for _, p := range proposals[:len(proposals)-1] {
 				require.NoError(t, n.apply(p).Err)
-				require.NoError(t, fsm.VerifySnapshot(bytes.NewReader(n.saveSnapshot()), 0, unlimitedMemory))
+				require.NoError(t, verifySnapshot(bytes.NewReader(n.saveSnapshot()), 0, unlimitedMemory))
 			}
 		})
 	}
 }
 
-func TestVerifySnapshot_ReservesMemoryForTokens(t *testing.T) {
+func TestSummarizeSnapshot_ReservesMemoryForTokens(t *testing.T) {
 	n := newNode(t)
 	empty := len(n.saveSnapshot())
 	for i := range 50 {
 		n.createToken(fmt.Sprint("t", i, "x"), model.Grant{Role: model.RoleViewer})
 	}
 	saved, reserved := n.saveSnapshot(), int64(0)
-	require.NoError(t, fsm.VerifySnapshot(bytes.NewReader(saved), 0, func(bytes int64) error {
+	require.NoError(t, verifySnapshot(bytes.NewReader(saved), 0, func(bytes int64) error {
 		reserved = bytes
 		return nil
 	}))

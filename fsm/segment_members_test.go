@@ -295,5 +295,5 @@ func TestSnapshot_MakesFewCopiesOfLongList_Long(t *testing.T) {
 	require.Less(t, copiesMadeBy(func() { segment.Canonical() }), 1.1)
 	require.Less(t, copiesMadeBy(func() { require.NoError(t, state.Save(io.Discard)) }), 1.5)
 	saved := bytes.NewReader(n.saveSnapshot())
-	require.Less(t, copiesMadeBy(func() { require.NoError(t, fsm.VerifySnapshot(saved, state.Index(), unlimitedMemory)) }), 13.0)
+	require.Less(t, copiesMadeBy(func() { require.NoError(t, verifySnapshot(saved, state.Index(), unlimitedMemory)) }), 13.0)
 }

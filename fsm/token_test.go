@@ -238,7 +238,7 @@ func TestToken_SurvivesSnapshot(t *testing.T) {
 	require.NotContains(t, strings.ToLower(string(n.saveSnapshot())), "hst_")
 }
 
-func TestCreateToken_GroupNamesNeedVersion4(t *testing.T) {
+func TestCreateToken_AcceptsGroupNamesOfIssuers(t *testing.T) {
 	var many []string
 	for i := range 33 {
 		many = append(many, fmt.Sprint("team-", i))

@@ -26,9 +26,3 @@ func Local(shown time.Time, name string) (time.Time, error) { return calendar.Lo
 
 // Next returns the first occurrence after t, or an error if there is none.
 func (c *Calendar) Next(t time.Time) (time.Time, error) { return c.calendar.Next(t) }
-
-// Newest returns the latest occurrence that is not after now, and the number of occurrences before it, starting at the occurrence first.
-// The count stops at 1,000.
-func (c *Calendar) Newest(first, now time.Time) (newest time.Time, before int, err error) {
-	return c.calendar.Newest(first, now)
-}

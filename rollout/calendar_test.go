@@ -6,6 +6,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/hoistflags/hoist/internal/schedules/calendar"
 	"github.com/hoistflags/hoist/rollout"
 )
 
@@ -59,24 +60,24 @@ func TestCalendar_DaylightSavingTransitions(t *testing.T) {
 	}
 }
 
-func TestCalendar_NewestMissedOccurrence(t *testing.T) {
-	calendar, err := rollout.NewCalendar("*/10 * * * *", "Europe/Berlin")
-	require.NoError(t, err)
-	first := parseTime(t, "2026-01-01T00:00:00Z")
-	newest, before, err := calendar.Newest(first, parseTime(t, "2026-01-01T00:35:00Z"))
-	require.NoError(t, err)
-	require.Equal(t, 3, before)
-	require.Equal(t, "2026-01-01T00:30:00Z", newest.UTC().Format(time.RFC3339))
-	newest, before, err = calendar.Newest(first, parseTime(t, "2026-06-01T00:35:00Z"))
-	require.NoError(t, err)
-	require.Equal(t, 1000, before, "more are not counted")
-	require.Equal(t, "2026-06-01T00:30:00Z", newest.UTC().Format(time.RFC3339))
-}
-
 func TestNewCalendar_RejectsInvalidInput(t *testing.T) {
 	for _, c := range [][2]string{{"@daily", "UTC"}, {"* * * *", "UTC"}, {"0 0 * * * *", "UTC"}, {"61 * * * *", "UTC"},
 		{"0 0 31 2 *", "UTC"}, {"0 9 * * *", "Europe/Nowhere"}, {"0 9 * * *", "Local"}, {"a b c d e", "UTC"}} {
 		_, err := rollout.NewCalendar(c[0], c[1])
 		require.Error(t, err, "%v", c)
 	}
+}
+
+func TestCalendar_NewestMissedOccurrence(t *testing.T) {
+	cron, err := calendar.New("*/10 * * * *", "Europe/Berlin")
+	require.NoError(t, err)
+	first := parseTime(t, "2026-01-01T00:00:00Z")
+	newest, before, err := cron.Newest(first, parseTime(t, "2026-01-01T00:35:00Z"))
+	require.NoError(t, err)
+	require.Equal(t, 3, before)
+	require.Equal(t, "2026-01-01T00:30:00Z", newest.UTC().Format(time.RFC3339))
+	newest, before, err = cron.Newest(first, parseTime(t, "2026-06-01T00:35:00Z"))
+	require.NoError(t, err)
+	require.Equal(t, 1000, before, "more are not counted")
+	require.Equal(t, "2026-06-01T00:30:00Z", newest.UTC().Format(time.RFC3339))
 }

@@ -11,13 +11,6 @@ import (
 // Alpha is the probability that the primary metric of an experiment without any effect ever becomes significant.
 const Alpha = sequential.Alpha
 
-// Evidence writes into a block how it changes the evidence about each treatment, and which verdicts latch with it. before is the metric
-// without the block. It is tested as the primary metric of an experiment without a planned size.
-func Evidence(before model.MetricOutcomes, block *model.OutcomeBlock) {
-	test := sequential.ForPrimary(&before.Metric, len(before.Arms)-1, 0)
-	sequential.Score(before, block, func(int) sequential.Test { return test })
-}
-
 // armValue returns the rate or the mean of an arm; 0 if it has no users.
 func armValue(kind model.OutcomeKind, c model.OutcomeCount) float64 {
 	if kind.IsRate() {

@@ -10,6 +10,7 @@ import (
 
 	"github.com/hoistflags/hoist/fsm/model"
 	"github.com/hoistflags/hoist/internal/experiment"
+	"github.com/hoistflags/hoist/internal/experiment/sequential"
 )
 
 const hourMillis = 3600 * 1000
@@ -36,7 +37,8 @@ func runningExperimentWithRedControl(metrics []model.OutcomeMetric, variants ...
 // addBlockToMetricIndex adds a block to a metric, as the cluster does.
 func addBlockToMetricIndex(t testing.TB, x *model.Experiment, metric int, arms ...model.OutcomeCount) {
 	b := model.OutcomeBlock{Seq: x.Metrics[metric].Seq + 1, Until: x.Metrics[metric].Until + 1, Arms: arms}
-	experiment.Evidence(x.Metrics[metric], &b)
+	test := sequential.ForPrimary(&x.Metrics[metric].Metric, len(x.Metrics[metric].Arms)-1, 0)
+	sequential.Score(x.Metrics[metric], &b, func(int) sequential.Test { return test })
 	next, ok := x.Metrics[metric].With(b, 0)
 	require.True(t, ok)
 	x.Metrics[metric] = next

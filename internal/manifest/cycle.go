@@ -68,12 +68,6 @@ func (p *parser) reportCycle(members []string) {
 	}
 }
 
-// Locate returns the file and line of FindingAt.
-func Locate(kind model.ObjectKind, key, field string, sources ...Source) (file string, line int) {
-	f := FindingAt(kind, key, field, sources...)
-	return f.File, f.Line
-}
-
 // FindingAt returns a finding that has only the file, line and column that define an object, or its field at a JSON pointer. It is empty
 // if the sources do not define the object. It parses the sources again, because it is only needed after a later check has rejected an
 // object.

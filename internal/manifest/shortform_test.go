@@ -88,8 +88,7 @@ func TestParse_ShortFormErrorsPointIntoTheFile(t *testing.T) {
 	}
 }
 
-func TestLocate_ResolvesFieldsOfTheShortForm(t *testing.T) {
+func TestFindingAt_ResolvesFieldsOfTheShortForm(t *testing.T) {
 	text := "flags:\n- key: a\n  type: number\n  default: a\n  variants:\n    z: 1\n    a: 2\n"
-	_, line := Locate(model.ObjectFlag, "a", "/variants/0/value", Source{Data: []byte(text)})
-	require.Equal(t, 7, line)
+	require.Equal(t, 7, FindingAt(model.ObjectFlag, "a", "/variants/0/value", Source{Data: []byte(text)}).Line)
 }

@@ -35,7 +35,7 @@ func BenchmarkOFREP(b *testing.B) {
 	server.ServeHTTP(recorder, request)
 	require.Equal(b, 200, recorder.Code)
 	b.Run("bare", func(b *testing.B) {
-		bare := &http.Server{Handler: transport.NewBaseline(recorder.Body.Bytes())}
+		bare := &http.Server{Handler: newBaseline(recorder.Body.Bytes())}
 		defer bare.Close()
 		benchmarkOverTCP(b, bare.Serve)
 	})
@@ -137,4 +137,16 @@ func skipResponse(in *bufio.Reader) error {
 	}
 	_, err := in.Discard(length)
 	return err
+}
+
+// newBaseline returns the reference handler for OFREP benchmarks. It discards the request body and responds with body, which is the least
+// work that a net/http handler can do.
+func newBaseline(body []byte) http.Handler {
+	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if _, err := io.Copy(io.Discard, r.Body); err != nil {
+			return
+		}
+		w.Header()["Content-Type"] = []string{"application/json"}
+		w.Write(body) //nolint:errcheck // the client has disconnected
+	})
 }

@@ -49,7 +49,8 @@ func (f *fixture) applyKeepingDrift(m *hoistv1.Manifest, options ...*writeOption
 	require.NoError(f.t, err)
 	var snapshot bytes.Buffer
 	require.NoError(f.t, f.state().Save(&snapshot))
-	require.NoError(f.t, fsm.VerifySnapshot(bytes.NewReader(snapshot.Bytes()), 0, func(int64) error { return nil }))
+	_, err = fsm.SummarizeSnapshot(bytes.NewReader(snapshot.Bytes()), 0, func(int64) error { return nil })
+	require.NoError(f.t, err)
 	require.NoError(f.t, fsm.NewStore().Load(&snapshot))
 	return manifestWarningLines(out.GetWarnings())
 }

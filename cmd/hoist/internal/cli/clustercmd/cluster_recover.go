@@ -124,7 +124,7 @@ func recoverCluster(a *command.App, cmd *cobra.Command, r recoverOptions) error 
 	if err := requireConfirmation(a, cmd, r.yes, question); err != nil {
 		return err
 	}
-	result, err := cluster.RecoverWith(r.dataDir, r.RecoverOptions)
+	result, err := cluster.Recover(r.dataDir, r.RecoverOptions)
 	if err != nil {
 		return dataDirFailure(err)
 	}
@@ -149,7 +149,7 @@ func showRecoveryPreview(a *command.App, r recoverOptions, survivor, best *clust
 		return nil // the recovery itself reports a directory without data
 	}
 	r.DryRun = true
-	result, err := cluster.RecoverWith(r.dataDir, r.RecoverOptions)
+	result, err := cluster.Recover(r.dataDir, r.RecoverOptions)
 	if err != nil {
 		return dataDirFailure(err)
 	}

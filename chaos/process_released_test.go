@@ -10,7 +10,6 @@ import (
 	"os/exec"
 	"path/filepath"
 	"strings"
-	"sync"
 	"testing"
 	"time"
 
@@ -158,14 +157,9 @@ func TestReleases_RollingUpgradeLosesNoWrite(t *testing.T) {
 }
 
 func testRollingUpgrade(t *testing.T, older, this string) {
-	var mu sync.Mutex
-	runs := map[string]string{}
 	h := chaos.NewHistory(time.Now())
-	w := startProcessCluster(t, h, chaos.ProcessConfig{Binary: older, Binaries: func(node string) string {
-		mu.Lock()
-		defer mu.Unlock()
-		return runs[node]
-	}})
+	c := startReleaseCluster(t, h, older)
+	w := c.Processes
 	writeUntilSuccess(t, w, "n1", "before", 20*time.Second)
 	known := stateVersionOf(t, w, "n1")
 	began := time.Now()
@@ -174,11 +168,7 @@ func testRollingUpgrade(t *testing.T, older, this string) {
 		{"n1", this}, {"n2", this}, {"n1", older}, {"n1", this}, {"n3", this}, {"n2", older}, {"n2", this},
 	}
 	for i, step := range steps {
-		require.NoError(t, w.Stop(step.node))
-		mu.Lock()
-		runs[step.node] = step.binary
-		mu.Unlock()
-		require.NoError(t, w.Restart(step.node))
+		c.install(step.node, step.binary)
 		writeUntilSuccess(t, w, step.node, fmt.Sprint("step-", i), 20*time.Second)
 		require.Equal(t, known, stateVersionOf(t, w, step.node), "the upgrade was not finalized")
 	}

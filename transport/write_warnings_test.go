@@ -214,6 +214,57 @@ func TestPromotionRollback_NeedsConfirmationIfDeletedFlagIsInUse(t *testing.T) {
 	})
 }
 
+func TestRemoval_OfAFlagInUseNeedsConfirmationOnEveryPath(t *testing.T) {
+	staging := model.Scope{Tenant: fsm.DefaultTenant, Environment: "staging"}
+	promote := func(t *testing.T, f *fleet, o *hoistv1.WriteOptions, startAt string) error {
+		f.node.Write(t, fsm.DeleteFlag{Scope: model.Scope{Tenant: fsm.DefaultTenant, Environment: "dev"}, Key: "checkout"})
+		promotions := hoistv1connect.NewPromotionServiceClient(f.network.httpClient, "http://a")
+		created, err := promotions.Create(t.Context(), &hoistv1.CreatePromotionRequest{
+			SourceEnvironment: "dev", TargetEnvironment: "staging", PromotionType: "FULL", Validate: true,
+			Write: &hoistv1.WriteOptions{StartAt: startAt, Confirmed: o.GetConfirmed()},
+		})
+		if err == nil && startAt == "" {
+			_, err = promotions.Move(t.Context(), &hoistv1.MovePromotionRequest{Id: created.GetPromotion().GetId(), Move: "execute", Write: o})
+		}
+		return err
+	}
+	for name, remove := range map[string]func(*testing.T, *fleet, *hoistv1.WriteOptions) (isStopped bool){
+		"promotion": func(t *testing.T, f *fleet, o *hoistv1.WriteOptions) bool {
+			return client.Info(promote(t, f, o, "")).GetDetail().GetCode() == "unconfirmed"
+		},
+		"planned promotion": func(t *testing.T, f *fleet, o *hoistv1.WriteOptions) bool {
+			return client.Info(promote(t, f, o, "2099-01-01T00:00:00Z")).GetDetail().GetCode() == "unconfirmed"
+		},
+		"apply": func(t *testing.T, f *fleet, o *hoistv1.WriteOptions) bool {
+			files := &hoistv1.Manifest{Flags: [][]byte{[]byte(flagServingOff("checkout", `,"archived":true`)), []byte(flagServingOff("other", ""))}}
+			out, err := hoistv1connect.NewManifestServiceClient(f.network.httpClient, "http://a").Apply(t.Context(),
+				&hoistv1.ApplyRequest{Environment: "staging", Manifest: files, Force: true, KnowsConflicts: true, Write: o})
+			require.NoError(t, err)
+			f.mustRequest("POST", "a/ofrep/v1/evaluate/flags/other", apitest.OFREPRequestBody, "X-Hoist-Environment", "staging")
+			return slices.ContainsFunc(out.GetWarnings(), func(w *hoistv1.ManifestWarning) bool { return w.GetKind() == "conflict" })
+		},
+	} {
+		for _, isConfirmed := range []bool{false, true} {
+			t.Run(fmt.Sprint(name, " ", isConfirmed), func(t *testing.T) {
+				withFleetServingCheckout(t, func(t *testing.T, f *fleet) {
+					f.startServerWithConfig("a", nil)
+					f.node.Write(t, fsm.SetPolicy{Scope: staging, Policy: model.Policy{RequiredApprovals: new(0)}})
+					created := f.mustRequest("POST", "a/api/v1/config/promotions", apitest.PromotionBody("dev", "staging", "FULL", ""))
+					path := "a/api/v1/config/promotions/" + apitest.JSONField(t, created.Body, "promotionId").(string)
+					f.mustRequest("POST", path+"/validate", "{}")
+					f.mustRequest("POST", path+"/execute", "{}")
+					f.mustRequest("POST", "a/ofrep/v1/evaluate/flags/checkout", apitest.OFREPRequestBody, "X-Hoist-Environment", "staging")
+
+					require.Equal(t, !isConfirmed, remove(t, f, &hoistv1.WriteOptions{Confirmed: isConfirmed}))
+					env, _ := f.node.Store.State().Environment(staging.Tenant, staging.Environment)
+					flag, _, _ := env.Snapshot().Flag("checkout")
+					require.Equal(t, isConfirmed, flag.Archived() || len(env.ScheduledChanges()) > 0)
+				})
+			})
+		}
+	}
+}
+
 func TestWarnings_PromotionThatArchivesFlagInUse(t *testing.T) {
 	withFleetServingCheckout(t, func(t *testing.T, f *fleet) {
 		f.startServerWithConfig("a", nil)

@@ -64,12 +64,12 @@ func (checker *Checker) findUses(ctx context.Context, env *fsm.Environment, remo
 	return checkRemovals(env, removals, checker.Usage(ctx, env, usage.Query{Window: window, Flags: true, Keys: keysOf(removals)}))
 }
 
-// FlagsInUse is [Checker.InUse] for the deletion of several flags. It returns one reason by key, and none for a flag that can be deleted.
-func (checker *Checker) FlagsInUse(ctx context.Context, env *fsm.Environment, keys []string) map[string]string {
+// FlagsInUse is [Checker.InUse] with one reason by key. It has none for a flag that can be removed.
+func (checker *Checker) FlagsInUse(ctx context.Context, env *fsm.Environment, action string, keys []string) map[string]string {
 	var removals []removal
 	for _, key := range keys {
 		if stored, exists := env.Flag(key); exists && !stored.Flag().Archived {
-			removals = append(removals, removal{key: key, action: "deleting it"})
+			removals = append(removals, removal{key: key, action: action})
 		}
 	}
 	if len(removals) == 0 {

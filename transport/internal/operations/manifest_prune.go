@@ -32,13 +32,32 @@ func skipKilledFlags(env *fsm.Environment, commands []fsm.Command) ([]fsm.Comman
 func (m Manifests) keepFlagsInUse(ctx context.Context, p *filesPlan) {
 	ctx, cancel := context.WithTimeout(ctx, usageTimeout)
 	defer cancel()
-	warnings := m.checker.Impact.FlagsInUse(ctx, p.env, deletedFlags(p.commands))
+	warnings := m.checker.Impact.FlagsInUse(ctx, p.env, "deleting it", deletedFlags(p.commands))
 	for key, use := range warnings {
 		warnings[key] = fmt.Sprintf("%s; the flag is kept, and a later apply prunes it once it is known to be unused; "+
 			"to delete it now, run: hoist flag delete %s -e %s --yes", use, key, p.env.Key())
 	}
 	commands, kept := skipDeletions(p.env, p.commands, drift.WarningInUse, "flag", warnings)
 	p.commands, p.unpruned = commands, append(p.unpruned, kept...)
+}
+
+// archivedFlagsInUse returns by node why the flags that merged files would archive are left out. Rejecting the whole apply would also stop
+// the disables in the same commit.
+func (m Manifests) archivedFlagsInUse(ctx context.Context, p *filesPlan) map[string]string {
+	var keys []string
+	for _, f := range p.merged.Flags {
+		if f.Archived && isServed(p.env, f.Key) {
+			keys = append(keys, f.Key)
+		}
+	}
+	ctx, cancel := context.WithTimeout(ctx, usageTimeout)
+	defer cancel()
+	reasons := map[string]string{}
+	for key, use := range m.checker.Impact.FlagsInUse(ctx, p.env, "archiving it", keys) {
+		reasons[string(model.ObjectFlag)+"/"+key] = fmt.Sprintf("%s; to archive it anyway, run: hoist flag archive %s -e %s --yes",
+			use, key, p.env.Key())
+	}
+	return reasons
 }
 
 func deletedFlags(commands []fsm.Command) (keys []string) {

@@ -59,7 +59,8 @@ func (changes Changes) OpenPromotion(
 	}
 	if r.GetValidate() {
 		// Validation is a separate write. Its request ID is derived from the first, so a retry of the call repeats neither.
-		req.Options = &hoistv1.WriteOptions{RequestId: partID(receipt.GetRequestId(), 0), Comment: req.Options.GetComment()}
+		req.Options = &hoistv1.WriteOptions{RequestId: partID(receipt.GetRequestId(), 0), Comment: req.Options.GetComment(),
+			Confirmed: req.Options.GetConfirmed()}
 		validate := fsm.TransitionChange{ID: opened.ID, Action: fsm.ChangeActionValidate}
 		if receipt, err = changes.Transition(ctx, req, FindPromotion, validate); err != nil {
 			return nil, nil, err

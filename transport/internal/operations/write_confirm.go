@@ -98,7 +98,7 @@ func (wr *writer) risksToConfirm(ctx context.Context, w *checkedWrite, p fsm.Pro
 		return nil
 	}
 	_, isUndo := cmd.(fsm.Restore)
-	action, removed := removalBy(w, env, cmd), []string{w.Target.Key}
+	var after *fsm.Environment
 	if transition, ok := cmd.(fsm.TransitionChange); w.IsRevert || ok && transition.Action == fsm.ChangeActionRollback {
 		var trial checkedWrite
 		receipt, err := wr.simulate(ctx, p, shaped, &trial)
@@ -106,61 +106,17 @@ func (wr *writer) risksToConfirm(ctx context.Context, w *checkedWrite, p fsm.Pro
 			return nil
 		}
 		isUndo = true
-		after, _ := trial.simulated.Environment(env.Tenant(), env.Key())
-		if removed = removedFlags(env, after); len(removed) > 0 {
-			action = "removing it"
-		}
+		after, _ = trial.simulated.Environment(env.Tenant(), env.Key())
+	} else {
+		after = wr.tryWrite(ctx, w, env, p, cmd, shaped)
 	}
 	if isUndo {
 		for _, risk := range w.Before.UndoRisksOf(cmd) {
 			risks = append(risks, problem.New(problem.WeakenedKill, "%s", risk))
 		}
 	}
-	if action != "" {
-		ctx, cancel := context.WithTimeout(ctx, usageTimeout)
-		defer cancel()
-		risks = append(risks, wr.checker.Impact.InUse(ctx, env, action, removed...)...)
+	if after != nil {
+		risks = append(risks, wr.removalsInUse(ctx, env, after)...)
 	}
 	return risks
-}
-
-// isServed reports whether a flag exists and is not archived.
-func isServed(env *fsm.Environment, key string) bool {
-	f, _, exists := env.Snapshot().Flag(key)
-	return exists && !f.Archived()
-}
-
-// removedFlags returns the keys of the flags that were deleted or archived between two states of an environment.
-func removedFlags(before, after *fsm.Environment) (keys []string) {
-	for _, f := range before.Snapshot().Flags() {
-		if !f.Archived() && !isServed(after, f.Key()) {
-			keys = append(keys, f.Key())
-		}
-	}
-	return keys
-}
-
-// removalBy returns how a command takes the flag that it names away from applications, or "" if it does not.
-func removalBy(w *checkedWrite, env *fsm.Environment, cmd fsm.Command) string {
-	if w.Target.Object != model.ObjectFlag || !isServed(env, w.Target.Key) {
-		return ""
-	}
-	archives := false
-	switch c := cmd.(type) {
-	case fsm.DeleteFlag:
-		return "deleting it"
-	case fsm.SetArchived:
-		archives = c.Archived
-	case fsm.PutFlag:
-		archives = c.Flag != nil && c.Flag.Archived
-	case fsm.Restore:
-		if fsm.Check(c) == nil {
-			after, err := w.Before.AfterCommands(env, w.Caller.Actor, []fsm.Command{c})
-			archives = err == nil && !isServed(after, w.Target.Key)
-		}
-	}
-	if archives {
-		return "archiving it"
-	}
-	return ""
 }

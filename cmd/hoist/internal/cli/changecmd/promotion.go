@@ -17,16 +17,21 @@ import (
 	hoistv1 "github.com/hoistflags/hoist/transport/api/hoist/v1"
 )
 
+const archivingInUse = "archiving a flag that may be in use"
+
 // Promotion returns the "hoist promotion" command.
 func Promotion(a *command.App) *cobra.Command {
+	confirming := func(c *cobra.Command) *cobra.Command { return command.Confirming(c, archivingInUse) }
 	c := command.Noun("promotion", "Carry changes of flags from one environment to the next, with approval",
 		"  hoist promotion create --from dev --to staging --validate\n  hoist promotion execute ID", []string{"promotions"},
 		promotionCreateCommand(a), promotionDiffCommand(a), promotionListCommand(a), promotionGetCommand(a),
-		transitionCommand(a, promotionWorkflow, "validate", "Validate a promotion and show its diff, without changing flags", "validated"),
+		confirming(transitionCommand(a, promotionWorkflow, "validate",
+			"Validate a promotion and show its diff, without changing flags", "validated")),
 		transitionCommand(a, promotionWorkflow, "approve", "Approve the diff of a promotion; its author cannot approve it", "approved"),
 		transitionCommand(a, promotionWorkflow, "reject", "Reject a promotion; requires --comment", "rejected"),
-		transitionCommand(a, promotionWorkflow, "execute", "Execute a promotion atomically", "executed"),
-		scheduleTransitionCommand(a, promotionWorkflow, "Execute an approved promotion at a given time"), promotionRollbackCommand(a),
+		confirming(transitionCommand(a, promotionWorkflow, "execute", "Execute a promotion atomically", "executed")),
+		confirming(scheduleTransitionCommand(a, promotionWorkflow, "Execute an approved promotion at a given time")),
+		promotionRollbackCommand(a),
 		transitionCommand(a, promotionWorkflow, "cancel", "Cancel a promotion that has not been executed", "cancelled"),
 		promotionDriftCommand(a))
 	c.Long = `A promotion carries what the source has changed in its flags and their segments to the next environment, which keeps its
@@ -136,7 +141,7 @@ A segment with no version in common stays as it is in the target, unless --repla
 	f.StringVar(&r.Notes, "notes", "", "notes for the approvers")
 	f.BoolVar(&r.Validate, "validate", false, "also validate the promotion and show the diff")
 	f.BoolVar(&execute, "execute", false, "also validate and execute the promotion, if it requires no approval")
-	c, w = a.ChangingAnywhere(c, fsm.OpenPromotion{})
+	c, w = a.ChangingAnywhere(command.Confirming(c, archivingInUse), fsm.OpenPromotion{})
 	c.MarkFlagsMutuallyExclusive("execute", "start-at")
 	return command.Required(command.Required(c, "from"), "to")
 }

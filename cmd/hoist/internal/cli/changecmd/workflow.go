@@ -1,6 +1,7 @@
 package changecmd
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"time"
@@ -91,7 +92,8 @@ func reportEarlierApply(
 		return err
 	}
 	w.Wait = w.Wait || reverted // a write that is no longer in effect is never a success
-	return a.AwaitResults(ctx, n, w, response)
+	promotion, _ := request.(*hoistv1.Promotion)
+	return cmp.Or(a.AwaitResults(ctx, n, w, response), leftOutError(promotion))
 }
 
 // response returns the response that the API gives to a transition.

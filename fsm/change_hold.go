@@ -16,7 +16,7 @@ const (
 	verbResumeChange                = "change.resume"
 )
 
-// IsHeld reports whether a stop holds the request, and nobody has resumed it.
+// IsHeld reports whether a stop holds the request, and it has not been resumed.
 func (c *Change) IsHeld() bool { return c.Hold.AwaitsResume() }
 
 // WasResumedAt reports whether the write at a revision has ended the hold of the request.
@@ -92,13 +92,23 @@ func (d *draft) newChangeHold(c *Change, stop uint64, reason string) *model.Plan
 	return h
 }
 
+// heldError rejects the apply of a held request.
+func (ct *changeTransition) heldError() error {
+	err := ct.newError(model.KindState, "it is held, because %s", ct.change.Hold.Reason)
+	err.Command, err.Purpose = "hoist flag schedule resume "+ct.change.ID+" -e "+ct.draft.env.key, "once the feature may reach more users"
+	if ct.draft.env.protected() {
+		err.Command += " --change TITLE"
+	}
+	return err
+}
+
 // moveHoldToStartTime moves the reminders of a held request to the start time that an action has set.
 func (ct *changeTransition) moveHoldToStartTime() {
 	c := ct.change
 	if !ct.draft.state.staysHeld(c) || c.StartAt == c.Hold.DueAt {
 		return
 	}
-	if len(c.Hold.Kills) > 0 && c.StartAt < c.Hold.DueAt { // the kills run at DueAt, and nobody has approved an earlier time
+	if len(c.Hold.Kills) > 0 && c.StartAt < c.Hold.DueAt { // the kills run at DueAt, and an earlier time is not approved
 		return
 	}
 	hold := *c.Hold

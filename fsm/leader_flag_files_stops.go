@@ -73,13 +73,13 @@ type isolatedFlag struct {
 	stored *definitions // has the variants of the other flags
 }
 
-func (d isolatedFlag) SegmentRules(string) []evaluator.SegmentRule { return nil }
+func (iso isolatedFlag) SegmentRules(string) []evaluator.SegmentRule { return nil }
 
-func (d isolatedFlag) Flag(key string) *evaluator.Flag {
-	if key == d.flag.Key {
-		return ifElse(d.flag.Archived, nil, d.flag.WithoutDisabledRules())
+func (iso isolatedFlag) Flag(key string) *evaluator.Flag {
+	if key == iso.flag.Key {
+		return ifElse(iso.flag.Archived, nil, iso.flag.WithoutDisabledRules())
 	}
-	it, exists := d.stored.item(model.ObjectFlag, key)
+	it, exists := iso.stored.item(model.ObjectFlag, key)
 	if !exists {
 		return nil
 	}

@@ -127,7 +127,7 @@ func (p promoter) promoteAll() (leftOut []string) {
 }
 
 // servedByPlan returns which percentage of the users of the plans "staff", "free" and "pro" get "on" from the flag f in staging. It rounds
-// to tens, except that only nobody is 0.
+// to tens, except that 0 means no user.
 func (p promoter) servedByPlan() string {
 	var percentages []string
 	for _, plan := range []string{"staff", "free", "pro"} {

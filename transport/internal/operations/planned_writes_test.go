@@ -173,7 +173,7 @@ func TestHold_KeepsARequestThatAwaitsApproval(t *testing.T) {
 	f.killAndUnkill()
 
 	require.ErrorContains(t, f.tryMove(f.lead, id, fsm.ChangeActionApprove), "your approval is recorded")
-	require.ErrorContains(t, f.tryMove(f.admin, id, fsm.ChangeActionApply), "hoist flag schedule resume "+id)
+	require.Contains(t, apierror.From(f.tryMove(f.admin, id, fsm.ChangeActionApply)).Command, "hoist flag schedule resume "+id)
 	require.False(t, f.isLaunched())
 
 	resumed := f.approveAndApply(f.accepted(f.resume(f.admin, id, &writeOptions{ChangeTitle: "It is over"})).GetChangeId())

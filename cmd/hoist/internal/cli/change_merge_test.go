@@ -80,8 +80,11 @@ func TestUnkillRequest_ConflictsOnlyWithLaterKill(t *testing.T) {
 	mustRun(t, "flag", "kill", "beta", "--reason", "second")
 	id = openRequest(t, "flag", "unkill", "beta")
 	mustRun(t, "flag", "kill", "beta", "--reason", "third")
-	mustFail(t, failure.ExitConflict, "killed again", "change", "apply", id)
+	mustFail(t, failure.ExitConflict, "hoist flag schedule resume "+id, "change", "apply", id)
 	require.Equal(t, "off", betaVariantOn(t, "01", "acme"))
+	mustRun(t, "flag", "schedule", "resume", id)
+	mustRun(t, "change", "apply", id)
+	require.Equal(t, "on", betaVariantOn(t, "01", "acme"))
 }
 
 func TestScheduledRequests_EffectKeepsLaterStage(t *testing.T) {
@@ -208,6 +211,9 @@ func TestEditChange_NamedRemedyResolvesTheConflict(t *testing.T) {
 		require.Contains(t, review, "--edit-change")
 		require.Equal(t, c.remedy != "", strings.Contains(review, "--replace-change"), review)
 		mustRun(t, strings.Fields(c.request+" --edit-change "+id+" "+c.remedy)...)
+		if c.remedy != "" { // the removal of the rule has also held the request, and an edit does not end that
+			mustRun(t, "flag", "schedule", "resume", id)
+		}
 		mustRun(t, "change", "apply", id)
 	}
 }
@@ -252,10 +258,10 @@ func TestConflict_CallsOnlyARemovedPartRemoved(t *testing.T) {
 	ofSwitch, ofRule := openRequest(t, "flag", "enable", "beta"), openRequest(t, "flag", "rule", "enable", "beta", "pro")
 	mustRun(t, "flag", "enable", "beta")
 	mustRun(t, "flag", "disable", "beta")
-	mustFail(t, failure.ExitConflict, "to something else", "change", "apply", ofSwitch)
+	require.Contains(t, mustRun(t, "change", "get", ofSwitch), "to something else")
 	mustRun(t, "flag", "enable", "beta")
 	mustRun(t, "flag", "rule", "remove", "beta", "pro")
-	mustFail(t, failure.ExitConflict, "has been removed", "change", "apply", ofRule)
+	require.Contains(t, mustRun(t, "change", "get", ofRule), "has been removed")
 }
 
 func TestChangeCommands_CheckTheEnvironmentOption(t *testing.T) {

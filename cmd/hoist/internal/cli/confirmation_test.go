@@ -107,7 +107,8 @@ func TestPromotionRollback_NeedsConfirmationToWeakenAKill(t *testing.T) {
 	outputOfLines(t, "promotion rollback "+promote()) // nothing is lost
 
 	outputOfLines(t, "flag set cart --prerequisite payments")
-	id := promote()
+	id := jsonField(t, mustRun(t, "promotion", "create", "--from", "dev", "--to", "staging", "--validate", "-o", "json"), "promotion", "id")
+	mustFail(t, failure.ExitConflict, "payments is left out", "promotion", "execute", id) // its description was reverted
 	outputOfLines(t, "flag kill payments -e staging")
 	mustFail(t, failure.ExitConflict, "--yes", "promotion", "rollback", id)
 	outputOfLines(t, "promotion rollback --yes "+id)

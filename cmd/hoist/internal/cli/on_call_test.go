@@ -97,7 +97,7 @@ func TestOnCall_LowersARolloutThatNeededApproval(t *testing.T) {
 	require.Contains(t, mustRunLine(t, "change list --open"), "emergency")
 }
 
-func TestHeldRequest_IsApprovedOnlyAfterItsResume(t *testing.T) {
+func TestHeldRequest_NeedsItsResumeAndANewApprovalAfterACut(t *testing.T) {
 	t.Parallel()
 	startDevServer(t)
 	mustRunLine(t, "flag create beta --split on=50% --enabled")
@@ -111,10 +111,13 @@ func TestHeldRequest_IsApprovedOnlyAfterItsResume(t *testing.T) {
 
 	require.NotContains(t, mustRunLine(t, "flag set beta --split on=5%"+emergency), "can no longer be applied")
 	require.Equal(t, id, heldPlanID(t))
-	mustFail(t, failure.ExitConflict, "hoist flag schedule resume "+id, "change", "approve", id, "--token", approver)
+	require.Contains(t, mustRun(t, "change", "approve", id, "--token", approver), "APPROVED(held)")
 	require.False(t, isLaunched())
 
-	require.Contains(t, mustRunLine(t, "flag schedule resume "+id), "waits for approval")
+	resume := requireRejectedThenOpenChange(t, "flag", "schedule", "resume", id)
+	mustRun(t, "change", "approve", resume, "--token", approver)
+	require.Contains(t, outputOfLines(t, "change apply "+resume), "waits for approval")
+	require.False(t, isLaunched())
 	require.NotContains(t, mustRunLine(t, "flag schedule list"), "held")
 	hash := hoisttest.JSONField(t, mustRun(t, "change", "get", id, "-o", "json"), "diffHash")
 	mustRun(t, "change", "approve", id, "--hash", hash, "--token", approver)

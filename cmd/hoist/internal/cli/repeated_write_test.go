@@ -134,7 +134,7 @@ func TestChange_RepeatedJobAttachesAndReturnsResult(t *testing.T) {
 	}
 }
 
-func TestChange_UnkillConflictsWithLaterKill(t *testing.T) {
+func TestChange_UnkillIsHeldByLaterKill(t *testing.T) {
 	startDevServer(t)
 	mustRun(t, "flag", "create", "beta", "--default", "on", "--enabled")
 	mustRun(t, "flag", "kill", "beta")
@@ -143,7 +143,7 @@ func TestChange_UnkillConflictsWithLaterKill(t *testing.T) {
 		for _, verb := range verbs {
 			mustRun(t, "flag", verb, "beta")
 		}
-		mustFail(t, failure.ExitConflict, "killed again", "change", "apply", id)
+		mustFail(t, failure.ExitConflict, "held, because flag beta was killed", "change", "apply", id)
 	}
 	assert.Contains(t, mustRun(t, "flag", "kill", "beta"), "no change")
 	mustRun(t, "change", "apply", requestChange(t, "flag", "unkill", "beta"))

@@ -87,14 +87,15 @@ func TestRolloutStart_EnableWithOneApproval(t *testing.T) {
 			require.Zero(t, countOf40UsersServedBetaOn(t))
 
 			mustRun(t, "flag", "kill", "beta", "--reason", "incident 8")
-			mustFail(t, failure.ExitConflict, "0 of 1 approvals", "change", "apply", id)
+			mustFail(t, failure.ExitConflict, "it is held", "change", "apply", id)
 			unkill := requireRejectedThenOpenChange(t, "flag", "unkill", "beta")
 			mustRun(t, "change", "approve", unkill, "--token", createToken(t, "eve", "approver"))
 			mustRun(t, "change", "apply", unkill)
 			require.Zero(t, countOf40UsersServedBetaOn(t))
 
-			mustRun(t, "flag", "schedule", "resume", id)
-			mustRun(t, "change", "approve", id, "--token", createToken(t, "bob", "approver"))
+			resume := requireRejectedThenOpenChange(t, "flag", "schedule", "resume", id)
+			mustRun(t, "change", "approve", resume, "--token", createToken(t, "bob", "approver"))
+			mustRun(t, "change", "apply", resume)
 			mustRun(t, "change", "apply", id)
 			require.Contains(t, mustRun(t, "flag", "list", "-o", "wide"), "rollout/")
 			require.Less(t, countOf40UsersServedBetaOn(t), 20)

@@ -196,10 +196,17 @@ func formatType(t types.Type) string {
 		return "[]" + formatType(t.Elem())
 	case *types.Map:
 		return "map[" + formatType(t.Key()) + "]" + formatType(t.Elem())
+	case *types.Interface:
+		if t.Empty() {
+			return "any"
+		}
+		return types.TypeString(t, (*types.Package).Name)
 	case *types.Named:
 		name := t.Obj().Name()
 		switch pkg := t.Obj().Pkg(); {
 		case pkg == nil:
+		case pkg.Path() == "encoding/json/jsontext" && name == "Value":
+			name = "json.RawMessage" // its alias, which the API declares
 		case !t.Obj().Exported():
 			name = "_"
 		case !strings.HasPrefix(pkg.Path(), modulePrefix):

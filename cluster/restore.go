@@ -48,9 +48,10 @@ func (n *Node) Restore(ctx context.Context, file []byte) (Restored, error) {
 type RestoreOptions struct {
 	KeepKills bool // flags that are killed stay killed, and rollouts that were aborted or rolled back since the backup are aborted
 	Freeze    bool // the cluster is frozen until an operator unfreezes it
-	// KeepMitigations includes KeepKills. It also keeps disables, reverts by guards, pauses, cancellations of scheduled change requests,
-	// freezes and token revocations.
+	// KeepMitigations includes KeepKills. It also keeps disables, cuts, reverts, holds, pauses, cancellations of scheduled change
+	// requests, freezes and token revocations.
 	KeepMitigations bool
+	DiscardCuts     bool // with KeepMitigations, still restore the flags and segments from which an edit has taken a feature since
 }
 
 // RestoreWith is Restore with options.

@@ -39,6 +39,7 @@ type RestoreOptions struct {
 	KeepKills       bool
 	Freeze          bool
 	KeepMitigations bool
+	DiscardCuts     bool
 }
 
 // Backup streams a backup in chunks. The whole file is built first, so it is a consistent snapshot.
@@ -99,6 +100,7 @@ func receiveBackup(
 	for size := 0; stream.Receive(); {
 		m := stream.Msg()
 		options.KeepKills, options.Freeze = options.KeepKills || m.GetKeepKills(), options.Freeze || m.GetFreeze()
+		options.DiscardCuts = options.DiscardCuts || m.GetDiscardCuts()
 		keeps, discards = keeps || m.GetKeepMitigations(), discards || m.GetDiscardMitigations()
 		if size += len(m.GetPart()); size > maxBytes {
 			return nil, options, &model.Error{Kind: model.KindMalformed, Op: "restore",

@@ -20,7 +20,8 @@ import (
 type Options struct {
 	KeepKills       bool // keep the current kills, and abort the rollouts that were aborted or rolled back since
 	Freeze          bool // freeze the cluster until an operator unfreezes it
-	KeepMitigations bool // KeepKills, restart no launch, and repeat the disables, guard reverts, pauses, freezes and token revocations
+	KeepMitigations bool // KeepKills, restart no launch, and repeat the disables, cuts, reverts, holds, pauses, freezes and revocations
+	DiscardCuts     bool // with KeepMitigations, still restore the flags and segments from which an edit has taken a feature since
 }
 
 // Cause is the reason why a cluster returns to an earlier state.
@@ -32,10 +33,14 @@ type Cause struct {
 // FromBackup is the restore of a backup that was created at a time, from a state of the given age.
 func FromBackup(created time.Time, ageMS int64) Cause {
 	current := created.Add(-time.Duration(ageMS) * time.Millisecond)
-	return Cause{"restore", "cluster.restore", "the cluster was restored from a backup", current}
+	return Cause{restoreActor, "cluster.restore", "the cluster was restored from a backup", current}
 }
 
-const recoveryActor = "recovery"
+// The IDs of the system actors that amend a state.
+const (
+	restoreActor  = "restore"
+	recoveryActor = "recovery"
+)
 
 // FromSurvivor is a recovery from a server whose state was current at a time.
 func FromSurvivor(current time.Time) Cause {
@@ -66,7 +71,11 @@ func Amend(earlier, current *fsm.State, cause Cause, o Options, now int64) (*fsm
 	if o.Freeze {
 		required = append(required, cause.freeze())
 	}
-	amended, _, err := amend(earlier, current, cause, optional, required, now)
+	run := amendKeepingCuts
+	if !o.KeepMitigations || o.DiscardCuts {
+		run = amend
+	}
+	amended, _, err := run(earlier, current, cause, optional, required, now)
 	return amended, err
 }
 
@@ -75,7 +84,29 @@ func (c Cause) freeze() fsm.Command { return fsm.Freeze{Of: model.OfCluster, Rea
 
 // amend applies the optional commands and then the required ones, and returns the outcomes of the optional commands.
 func amend(earlier, current *fsm.State, cause Cause, optional, required []fsm.Command, now int64) (*fsm.State, []fsm.Outcome, error) {
-	commands := slices.Concat(optional, required) // a kill would prevent the revert of a guard
+	return amendWith(earlier, current, cause, optional, required, nil, now)
+}
+
+// amendKeepingCuts is amend, and then repeats the cuts that its result would still undo. A flag whose abort or revert was repeated needs
+// nothing more, and so returns to the backup in every other respect.
+func amendKeepingCuts(
+	earlier, current *fsm.State, cause Cause, optional, required []fsm.Command, now int64,
+) (*fsm.State, []fsm.Outcome, error) {
+	amended, outcomes, err := amend(earlier, current, cause, optional, required, now)
+	if err != nil {
+		return nil, nil, err
+	}
+	if cuts := keptCuts(amended, current); len(cuts) > 0 {
+		return amendWith(earlier, current, cause, optional, required, cuts, now)
+	}
+	return amended, outcomes, nil
+}
+
+// amendWith is amend with further optional commands that run last.
+func amendWith(
+	earlier, current *fsm.State, cause Cause, optional, required, last []fsm.Command, now int64,
+) (*fsm.State, []fsm.Outcome, error) {
+	commands := slices.Concat(optional, required, last) // a kill would prevent the revert of a guard
 	// No server may run an old backup under its old rules, not even until the leader's next entry.
 	if version := max(current.ClusterVersion(), fsm.OldestLiveVersion); version > earlier.ClusterVersion() {
 		commands = slices.Insert(commands, 0, fsm.Command(fsm.RaiseVersion{Version: version}))
@@ -88,6 +119,7 @@ func amend(earlier, current *fsm.State, cause Cause, optional, required []fsm.Co
 	if err != nil {
 		return nil, nil, err
 	}
+	outcomes = outcomes[:len(outcomes)-len(last)]
 	outcomes = outcomes[len(outcomes)-len(optional)-len(required):]
 	for _, outcome := range outcomes[len(optional):] {
 		if outcome.Err != nil {
@@ -103,11 +135,7 @@ func keptKills(backup, current *fsm.State) (commands []fsm.Command) {
 		scope := model.Scope{Tenant: env.Tenant(), Environment: env.Key()}
 		// Aborts come first, because a kill ends the rollouts of its flag. The kill of a config leaves nothing but an aborted rollout.
 		for _, r := range restored.LiveRollouts() {
-			ended, ok := env.Rollout(r.ID)
-			if ok && ended.Phase == model.PhaseSuperseded {
-				ended = cmp.Or(env.AbortedRollout(r.Plan()), ended)
-			}
-			if ok && r.Phase.Live() && ended.Phase.Retriable() {
+			if ended := abortedSince(r, env); ended != nil {
 				commands = append(commands, fsm.TransitionRollout{Scope: scope, ID: r.ID, Action: model.RolloutActionAbort,
 					Reason: keptReason(phaseText(ended.Phase)+" at "+timeText(ended.EndedAt), ended.Cause)})
 			}
@@ -134,6 +162,21 @@ func keptKills(backup, current *fsm.State) (commands []fsm.Command) {
 		}
 	}
 	return commands
+}
+
+// abortedSince returns the current version of a live restored rollout, or its successor, if that was aborted or rolled back, or else nil.
+func abortedSince(r *model.Rollout, current *fsm.Environment) *model.Rollout {
+	ended, exists := current.Rollout(r.ID)
+	if !exists || !r.Phase.Live() {
+		return nil
+	}
+	if ended.Phase == model.PhaseSuperseded {
+		ended = cmp.Or(current.AbortedRollout(r.Plan()), ended)
+	}
+	if !ended.Phase.Retriable() {
+		return nil
+	}
+	return ended
 }
 
 // commonEnvironments iterates over the current environments that the backup has too, each with its version in the backup.

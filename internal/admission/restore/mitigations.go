@@ -18,13 +18,13 @@ func keptMitigations(backup, current *fsm.State, now int64) (commands []fsm.Comm
 		for _, g := range revertedGuards(restored, env) {
 			commands = append(commands, fsm.EndGuard{Scope: scope, ID: g.ID, Verdict: guardrule.RepeatRevert(restored, g, now)})
 		}
-		commands = append(commands, loweredSplits(scope, restored, env)...)
 		for _, flag := range env.Flags() {
 			if disabledSince(restored, env, flag) {
 				commands = append(commands, fsm.SetEnabled{Scope: scope, Key: flag.Key})
 			}
 		}
 		commands = append(commands, keptPauses(scope, restored, env)...)
+		commands = append(commands, keptHolds(restored, env)...)
 		commands = append(commands, stoppedLaunches(backup, restored, env)...)
 		for _, f := range slices.Backward(endingFreezes(restored, env, now)) { // the longest is last, and replaces the others of its scope
 			if c := keptFreeze(scope, f, now); f.Kind != model.FreezeBudget && !slices.Contains(freezes, c) {
@@ -80,6 +80,40 @@ func keptPauses(scope model.Scope, restored, current *fsm.Environment) (commands
 		}
 	}
 	return commands
+}
+
+// keptHolds returns the commands that hold the restored plans which a stop has held since.
+func keptHolds(restored, current *fsm.Environment) (commands []fsm.Command) {
+	for _, change := range restored.Changes() {
+		if is, ok := heldChange(change, current); ok {
+			commands = append(commands, current.RepeatChangeHold(is))
+		}
+	}
+	for x := range schedules(restored) {
+		if is, ok := heldSchedule(x, current); ok {
+			commands = append(commands, current.RepeatScheduleHold(is))
+		}
+	}
+	return commands
+}
+
+// heldChange returns the current version of a restored request or promotion, if only that version is held.
+func heldChange(old *fsm.Change, current *fsm.Environment) (*fsm.Change, bool) {
+	is, exists := current.Change(old.ID)
+	if !exists || !old.Open() {
+		return nil, false
+	}
+	return is, is.IsHeld() && !old.IsHeld()
+}
+
+// heldSchedule returns the current version of a restored schedule that runs, if that version is held.
+func heldSchedule(x model.Override, current *fsm.Environment) (model.Override, bool) {
+	is, exists := sameSchedule(current, x)
+	if !exists || x.Progress.State != "" || is.Progress.State != model.ScheduleHeld {
+		return is, false
+	}
+	// A hold keeps the schedule's effect. If that effect has ended since, stoppedLaunches removes it instead.
+	return is, x.Effect == nil || is.Effect != nil
 }
 
 // endingFreezes returns the active freezes of the current environment that no restored freeze outlasts, the longest first.

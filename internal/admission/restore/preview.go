@@ -15,6 +15,7 @@ type Preview struct {
 	KillsChanging  []string // killed in both states, with different results
 	KillsReturning []string // killed in the backup, and unkilled since
 	FlagsEnabled   []string // disabled since the backup
+	CutsEnding     []string // flags and segments from which an edit has taken a feature since the backup
 	WritesReverted []string // guarded writes that the backup has, and that were reverted since
 	FreezesEnding  []string
 	Resuming       []string // rollouts, experiments, schedules, change requests and guards
@@ -34,6 +35,7 @@ func Compare(restored, current *fsm.State, now int64) *Preview {
 	for env := range environments(current) {
 		c := newComparison(p, env, restored, current, now)
 		c.compareFlags()
+		c.compareCuts()
 		c.compareFreezes()
 	}
 	slices.Sort(p.FreezesEnding) // each environment has a copy of a freeze of its tenant or of the cluster
@@ -110,6 +112,12 @@ func (c comparison) compareFlags() {
 		if disabledSince(c.restored, c.current, flag) && !model.Killed(c.restored.Overrides(flag.Key)) {
 			c.add(&c.FlagsEnabled, "flag "+flag.Key, "last changed at %s", timeText(flag.UpdatedAt))
 		}
+	}
+}
+
+func (c comparison) compareCuts() {
+	for _, cut := range (cutFinder{c.restored, c.current}).cuts() {
+		c.add(&c.CutsEnding, string(cut.kind)+" "+cut.key, "where an edit has taken away %s", cut.taken)
 	}
 }
 

@@ -90,7 +90,7 @@ func (r *Rewind) Amend(base *fsm.State, revision uint64, now int64) (*fsm.State,
 	for i, write := range r.skipped {
 		bounds[i][0] = len(commands)
 		if simulated := simulate(r.Earlier, write.proposal); simulated != nil {
-			commands = append(commands, allMitigations(base, simulated, now)...)
+			commands = append(commands, slices.Concat(allMitigations(base, simulated, now), keptCuts(base, simulated))...)
 		} else {
 			r.NotKept = append(r.NotKept, write.line+": it cannot be applied")
 		}
@@ -98,7 +98,7 @@ func (r *Rewind) Amend(base *fsm.State, revision uint64, now int64) (*fsm.State,
 	}
 	cause := Cause{recoveryActor, "cluster.recover", fmt.Sprintf("the cluster was recovered to the state before revision %d", revision),
 		time.UnixMilli(r.Earlier.Now())}
-	amended, outcomes, err := amend(base, r.Later, cause, commands, []fsm.Command{cause.freeze()}, now)
+	amended, outcomes, err := amendKeepingCuts(base, r.Later, cause, commands, []fsm.Command{cause.freeze()}, now)
 	if err != nil {
 		return nil, err
 	}

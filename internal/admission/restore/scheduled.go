@@ -10,7 +10,7 @@ import (
 
 // A restore that keeps mitigations restarts no launch. A launch that has run since the backup may have been undone in any number of ways,
 // so no list of cases is kept. Scheduled work of the backup stays scheduled only if it still is, for the same time, or if it has since run
-// and only takes a feature away.
+// and only takes a feature away. Work that is held now is held again; see keptHolds.
 
 // stoppedLaunches returns the commands that cancel the other requests and pause the other schedules of a restored environment.
 func stoppedLaunches(backup *fsm.State, restored, current *fsm.Environment) (commands []fsm.Command) {
@@ -19,6 +19,9 @@ func stoppedLaunches(backup *fsm.State, restored, current *fsm.Environment) (com
 	}
 	scope := model.Scope{Tenant: restored.Tenant(), Environment: restored.Key()}
 	for _, change := range restored.ScheduledChanges() {
+		if is, isHeld := heldChange(change, current); isHeld && is.Open() {
+			continue
+		}
 		is, ok := current.Change(change.ID)
 		run := fsm.TransitionChange{Scope: scope, ID: change.ID, Action: fsm.ChangeActionDue}
 		if ok && (isStillScheduled(change, is) || is.Executed > 0 && takesFeatureAway(backup, run)) {
@@ -28,6 +31,9 @@ func stoppedLaunches(backup *fsm.State, restored, current *fsm.Environment) (com
 			Comment: "cancelled by a restore, because it has run, changed or been stopped since the backup"})
 	}
 	for x := range schedules(restored) {
+		if _, isHeld := heldSchedule(x, current); isHeld {
+			continue
+		}
 		s := x.Schedule
 		run := fsm.AdvanceSchedule{Scope: scope, Flag: s.Flag, Rule: s.Rule, ID: s.ID}
 		if x.Done() && x.Effect == nil || isStillPlanned(x, current) || hasRunSince(x, current) && takesFeatureAway(backup, run) {

@@ -1,6 +1,7 @@
 package operations_test
 
 import (
+	"bytes"
 	"errors"
 	"fmt"
 	"strconv"
@@ -16,6 +17,7 @@ import (
 	"github.com/hoistflags/hoist/fsm/model"
 	"github.com/hoistflags/hoist/fsm/replay/drift"
 	"github.com/hoistflags/hoist/fsm/replay/stateversion"
+	"github.com/hoistflags/hoist/internal/admission/restore"
 	"github.com/hoistflags/hoist/internal/schedules/due"
 	hoistv1 "github.com/hoistflags/hoist/transport/api/hoist/v1"
 	"github.com/hoistflags/hoist/transport/internal/operations"
@@ -27,6 +29,7 @@ type editTranscript struct {
 	*fixture
 	start   time.Time
 	request string // ID of the last request
+	backup  *fsm.State
 }
 
 func runEditTranscripts(t *testing.T, version int, scripts map[string]string) {
@@ -83,7 +86,32 @@ func (tr *editTranscript) perform(verb string, n []int) error {
 		_, err := tr.tryPut(dev, flag, &writeOptions{NamedPaths: []string{"enabled"}})
 		return err
 	case "commit":
+		return tr.commit(manifestOfFlags(tr.payAt(n[0])))
+	case "commit-two":
 		return tr.commit(manifestOfFlags(tr.payAt(n[0]), flagServing(tr.t, "other", "on")))
+	case "commit-disabled":
+		flag := tr.payAt(n[0])
+		flag.Enabled = false
+		return tr.commit(manifestOfFlags(flag))
+	case "experiment":
+		tr.putButtonExperiment(dev) // for its metric
+		trial := buttonExperiment(dev, "trial")
+		trial.Plan.Flag = "pay"
+		tr.apply(trial)
+		tr.apply(fsm.TransitionExperiment{Scope: dev, Key: "trial", Action: model.ExperimentStart})
+	case "unschedule":
+		_, err := tr.Schedules.Delete(ctx, req, dev, tr.env(dev).Scheduled()[0].Schedule.ID)
+		return err
+	case "promote":
+		tr.promote(n[0])
+	case "backup":
+		tr.backup = tr.state()
+	case "restore", "restore-without-cuts":
+		tr.restore(restore.Options{KeepMitigations: true, DiscardCuts: verb != "restore"})
+	case "abort":
+		tr.abortPay()
+	case "cancel":
+		tr.moveChange(tr.admin, tr.request, fsm.ChangeActionCancel)
 	case "commit-ramp": // pairs of a percentage and an hour
 		ramp := model.Schedule{Flag: "pay", Variant: "on", Base: "off"}
 		for i := 0; i < len(n); i += 2 {
@@ -116,6 +144,10 @@ func (tr *editTranscript) perform(verb string, n []int) error {
 		tr.apply(fsm.Unkill{Scope: dev, Key: "pay"})
 	case "disable", "enable":
 		tr.mustSetEnabled(dev, "pay", verb == "enable")
+	case "disable-rule", "enable-rule":
+		flag := tr.storedFlag(dev, "pay")
+		flag.Rules[0].Disabled = verb == "disable-rule"
+		tr.apply(fsm.PutFlag{Scope: dev, Flag: flag})
 	case "wait":
 		tr.waitUntil(n[0])
 	case "serves":
@@ -162,6 +194,27 @@ func (tr *editTranscript) commit(files *hoistv1.Manifest) error {
 		}
 	}
 	return err
+}
+
+// promote promotes a percentage from staging, together with another flag that is enabled unless the percentage is 0.
+func (tr *editTranscript) promote(percent int) {
+	tr.apply(fsm.SetPolicy{Scope: dev, Policy: model.Policy{AllowFrom: &[]string{staging.Environment}, RequiredApprovals: new(0)}})
+	other := flagServing(tr.t, "other", "on")
+	other.Enabled = percent > 0
+	tr.putFlags(staging, tr.payAt(percent), other)
+	_, view, err := tr.Changes.OpenPromotion(tr.t.Context(), tr.fixture.request(tr.admin), &hoistv1.CreatePromotionRequest{
+		SourceEnvironment: staging.Environment, TargetEnvironment: dev.Environment, PromotionType: "full", Validate: true})
+	require.NoError(tr.t, err)
+	tr.moveChange(tr.admin, view.Change.ID, fsm.ChangeActionApply)
+}
+
+func (tr *editTranscript) restore(options restore.Options) {
+	restored, err := restore.Amend(tr.backup, tr.state(), restore.FromBackup(tr.start, 0), options, time.Now().UnixMilli())
+	require.NoError(tr.t, err)
+	var snapshot bytes.Buffer
+	require.NoError(tr.t, restored.Save(&snapshot))
+	require.NoError(tr.t, tr.cfg.Store.Load(&snapshot))
+	tr.node.index = restored.Index()
 }
 
 // waitUntil runs the due steps of each hour, as the controller does.
@@ -219,6 +272,8 @@ func TestEditUnderOverride_AHiddenEditFails(t *testing.T) {
 		"off under a rollout":        "rollout 50; set 0 ! hoist rollout abort; serves 50",
 		"requested under a rollout":  "rollout 50; request 0 ! hoist rollout abort; plan 0 4 ! hoist rollout abort",
 		"requested before a rollout": "request 0; rollout 50; apply ! hoist rollout abort",
+		"a split under a rollout":    "set 30; rollout 50; set 10 ! hoist rollout abort; serves 50",
+		"under an experiment":        "experiment; set 0 ! experiment; set 10 ! experiment; serves 50",
 		"unless it is disabled":      "rollout 50; disable; set 0",
 		"an overtaken request":       "once 60 1; request 20; wait 2; apply ! hoist flag schedule delete; serves 60",
 		"an ambiguous plan":          "window 100 1 5; plan 20 3 ! a cut or a raise; plan 20 6; wait 7; serves 20",
@@ -242,6 +297,7 @@ func TestEditUnderOverride_BeforeTheUpgradeIsFinal(t *testing.T) {
 	t.Parallel()
 	runEditTranscripts(t, stateversion.ServedCuts-1, map[string]string{
 		"a cut runs":       "once 60 1; wait 2; set 20; serves 20",
+		"a restore":        "set 20; plan 60 4; backup; set 10; restore; wait 5; serves 10",
 		"a raise":          "once 60 1; wait 2; set 100 ! hoist cluster finalize",
 		"a postponed ramp": "commit-ramp 50 -1 100 4; set 10; commit-ramp 50 -1 100 6 ! hoist cluster finalize; serves 10",
 	})

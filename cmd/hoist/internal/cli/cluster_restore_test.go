@@ -172,6 +172,39 @@ func TestClusterRestore_KeepsEveryMitigation(t *testing.T) {
 	require.Contains(t, mustRun(t, "doctor"), "the cluster was restored or recovered at")
 }
 
+func TestClusterRestore_ListsAndKeepsCuts(t *testing.T) {
+	startDevServer(t)
+	outputOfLines(t, "segment create staff --include ann", "flag create limit --kind config --type number --value 1",
+		"flag set limit --value 99", "flag create ruled --default off --enabled", "flag rule add ruled --id all --segment staff --then on")
+	for _, key := range []string{"cut", "moved", "killed", "deleted", "archived", "targeted"} {
+		mustRun(t, "flag", "create", key, "--default", "on", "--enabled")
+	}
+	path, _ := takeBackup(t)
+	outputOfLines(t, "flag set cut --default off", "flag rule disable ruled all", "flag undo limit --yes", "flag kill killed",
+		"flag delete deleted --yes", "flag archive archived --yes", "flag target targeted off ann",
+		"segment create pilot --include bob", "flag rule add moved --segment pilot --then on", "flag set moved --default off",
+		"env policy --protected")
+	requireServed := func(want map[string]string) {
+		t.Helper()
+		for key, users := range want {
+			require.Equal(t, users, usersWithFeature(t, key, "ann", "bob"), key)
+		}
+	}
+
+	preview := runForOutput(t, "cluster", "restore", path, "--dry-run")
+	require.Regexp(t, `cuts are kept; --discard-cuts .*:\n  flag cut .*\n  flag limit .*\n  flag moved .*\n  flag ruled .*\n\S`, preview+".")
+	require.NotContains(t, preview, "cuts end")
+	mustRun(t, "cluster", "restore", path, "--yes")
+	mustRun(t, "cluster", "restore", path, "--yes") // it must keep what the first has kept
+	requireServed(map[string]string{
+		"cut": "", "ruled": "", "killed": "", "moved": "bob", "deleted": "ann bob", "archived": "ann bob", "targeted": "ann bob"})
+	require.NotContains(t, mustRun(t, "eval", "limit"), "99")
+
+	require.Regexp(t, `cuts end.*:\n  flag cut `, runForOutput(t, "cluster", "restore", path, "--discard-cuts", "--yes"))
+	requireServed(map[string]string{"cut": "ann bob", "ruled": "ann", "killed": "", "moved": "ann bob"})
+	require.Contains(t, mustRun(t, "eval", "limit"), "99")
+}
+
 func TestClusterRestore_NamesFreezeOfBackup(t *testing.T) {
 	startDevServer(t)
 	mustRun(t, "env", "freeze", "--whole", "cluster", "--reason", "incident")

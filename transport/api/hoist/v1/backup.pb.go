@@ -120,13 +120,15 @@ type RestoreBackupRequest struct {
 	KeepKills bool `protobuf:"varint,2,opt,name=keep_kills,json=keepKills,proto3" json:"keep_kills,omitempty"`
 	// The restored cluster is frozen until an operator unfreezes it, so overdue work waits.
 	Freeze bool `protobuf:"varint,3,opt,name=freeze,proto3" json:"freeze,omitempty"`
-	// The default, so it need not be set: kills, aborts, disables, reverts by guards, pauses, freezes and token revocations are
+	// The default, so it need not be set: kills, aborts, disables, cuts, reverts, holds, pauses, freezes and token revocations are
 	// kept, and no launch runs that is overdue, has run or was stopped since.
 	KeepMitigations bool `protobuf:"varint,4,opt,name=keep_mitigations,json=keepMitigations,proto3" json:"keep_mitigations,omitempty"`
 	// Restores the exact backup, which ends the mitigations since. It excludes keep_mitigations.
 	DiscardMitigations bool `protobuf:"varint,5,opt,name=discard_mitigations,json=discardMitigations,proto3" json:"discard_mitigations,omitempty"`
-	unknownFields      protoimpl.UnknownFields
-	sizeCache          protoimpl.SizeCache
+	// Restores the flags and segments from which a later edit has taken a feature, and keeps all other mitigations.
+	DiscardCuts   bool `protobuf:"varint,6,opt,name=discard_cuts,json=discardCuts,proto3" json:"discard_cuts,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
 }
 
 func (x *RestoreBackupRequest) Reset() {
@@ -190,6 +192,13 @@ func (x *RestoreBackupRequest) GetKeepMitigations() bool {
 func (x *RestoreBackupRequest) GetDiscardMitigations() bool {
 	if x != nil {
 		return x.DiscardMitigations
+	}
+	return false
+}
+
+func (x *RestoreBackupRequest) GetDiscardCuts() bool {
+	if x != nil {
+		return x.DiscardCuts
 	}
 	return false
 }
@@ -291,14 +300,15 @@ const file_hoist_v1_backup_proto_rawDesc = "" +
 	"\rBackupRequest\x12#\n" +
 	"\romit_archives\x18\x01 \x01(\bR\fomitArchives\"$\n" +
 	"\x0eBackupResponse\x12\x12\n" +
-	"\x04part\x18\x01 \x01(\fR\x04part\"\xbd\x01\n" +
+	"\x04part\x18\x01 \x01(\fR\x04part\"\xe0\x01\n" +
 	"\x14RestoreBackupRequest\x12\x12\n" +
 	"\x04part\x18\x01 \x01(\fR\x04part\x12\x1d\n" +
 	"\n" +
 	"keep_kills\x18\x02 \x01(\bR\tkeepKills\x12\x16\n" +
 	"\x06freeze\x18\x03 \x01(\bR\x06freeze\x12)\n" +
 	"\x10keep_mitigations\x18\x04 \x01(\bR\x0fkeepMitigations\x12/\n" +
-	"\x13discard_mitigations\x18\x05 \x01(\bR\x12discardMitigations\"\xea\x01\n" +
+	"\x13discard_mitigations\x18\x05 \x01(\bR\x12discardMitigations\x12!\n" +
+	"\fdiscard_cuts\x18\x06 \x01(\bR\vdiscardCuts\"\xea\x01\n" +
 	"\x15RestoreBackupResponse\x12'\n" +
 	"\x0fbackup_revision\x18\x01 \x01(\x04R\x0ebackupRevision\x12!\n" +
 	"\fbackup_epoch\x18\x02 \x01(\tR\vbackupEpoch\x12\x1f\n" +

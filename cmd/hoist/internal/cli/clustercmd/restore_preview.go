@@ -46,6 +46,7 @@ func showPreview(a *command.App, next, current *fsm.State, options restore.Optio
 	showList(a, "these flags stay killed, but serve another result"+keepKills, p.KillsChanging)
 	showList(a, "these flags are killed again", p.KillsReturning)
 	showList(a, "these flags are disabled now and become enabled"+keepAll, p.FlagsEnabled)
+	showList(a, "these cuts end, so users get the feature again"+keepAll, p.CutsEnding)
 	showList(a, "these writes were reverted by their guards, and are in effect again"+keepAll, p.WritesReverted)
 	if options.Freeze {
 		showList(a, "these freezes are replaced by the freeze of the cluster", p.FreezesEnding)
@@ -69,6 +70,7 @@ func showKept(a *command.App, backup, amended, current *fsm.State) {
 	}
 	showKeptOf("these kills are kept", plain.KillsEnding, p.KillsEnding)
 	showKeptOf("these flags stay disabled or killed", plain.FlagsEnabled, p.FlagsEnabled)
+	showKeptOf("these cuts are kept; --discard-cuts restores what an edit has changed", plain.CutsEnding, p.CutsEnding)
 	showKeptOf("these writes stay reverted", plain.WritesReverted, p.WritesReverted)
 	showKeptOf("these freezes are kept", plain.FreezesEnding, p.FreezesEnding)
 	showKeptOf("this work is paused, aborted or cancelled; resume or repeat what should still run",

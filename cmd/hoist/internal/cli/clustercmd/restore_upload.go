@@ -63,7 +63,7 @@ func (u restoreUpload) send(ctx context.Context, n *remote.Node) (*hoistv1.Resto
 	}
 	for part := range slices.Chunk(u.file, uploadPart) {
 		request := &hoistv1.RestoreBackupRequest{
-			Part: part, KeepKills: u.options.KeepKills, Freeze: u.options.Freeze,
+			Part: part, KeepKills: u.options.KeepKills, Freeze: u.options.Freeze, DiscardCuts: u.options.DiscardCuts,
 			KeepMitigations: u.options.KeepMitigations, DiscardMitigations: !u.options.KeepMitigations,
 		}
 		if err := stream.Send(request); err != nil {

@@ -83,8 +83,10 @@ func TestManifestApply_NamesStartThatItCannotOverwrite(t *testing.T) {
 	files := manifestOfFlags(checkoutFlagWith(t, checkoutDisabled))
 	f.mustApplyFiles(dev, files)
 	f.accepted(f.startEnabling())
-	_, err := f.Manifests.Apply(t.Context(), f.request(f.admin), &hoistv1.ApplyRequest{Manifest: files, OverwriteDrift: true})
-	require.ErrorContains(t, err, "to update the files: hoist export")
+	out, err := f.Manifests.Apply(t.Context(), f.request(f.admin),
+		&hoistv1.ApplyRequest{Manifest: files, OverwriteDrift: true, KnowsConflicts: true})
+	require.NoError(t, err)
+	require.Regexp(t, "flag checkout is left out, because rollout .* controls its default", manifestWarningLines(out.GetWarnings()))
 	f.applyKeepingDrift(manifestOfFlags(withName(checkoutFlagWith(t, checkoutDisabled))))
 	require.True(t, f.storedFlag(dev, "checkout").Enabled)
 }

@@ -59,12 +59,23 @@ func mayLearnOfOverrides(caller auth.Caller, c fsm.Command) bool {
 	return caller.May(auth.Permission{Verb: fsm.VerbReadConfig}, fsm.TargetOf(c).Environment) == nil && fsm.Check(c) == nil
 }
 
-// checkKeepsHolds is [fsm.State.CheckKeepsHolds] for a write.
-func checkKeepsHolds(state *fsm.State, caller auth.Caller, cmd fsm.Command) error {
+// checkUnderOverrides rejects a write that would resume a held schedule, or that has several commands of which an override would hide one.
+// The merge of flag files leaves such a flag out instead, and a revert is a stop, which must not fail because of one flag.
+func (w *checkedWrite) checkUnderOverrides(state *fsm.State, cmd fsm.Command) error {
 	t := fsm.TargetOf(cmd)
 	env, exists := state.Environment(t.Tenant, t.Environment)
-	if !exists || caller.May(auth.Permission{Verb: fsm.VerbReadConfig}, env.Key()) != nil {
+	if !exists || w.Caller.May(auth.Permission{Verb: fsm.VerbReadConfig}, env.Key()) != nil {
 		return nil
+	}
+	if batch, isBatch := cmd.(fsm.Batch); isBatch && !batch.Files && !w.IsRevert && w.Options.GetStartAt() == "" {
+		for _, c := range batch.Commands {
+			if put, isPut := c.(fsm.PutFlag); isPut && put.Flag != nil {
+				put.Scope = batch.Scope
+				if err := state.CheckTakesEffect(env, put, nil, batch.Commands); err != nil {
+					return err
+				}
+			}
+		}
 	}
 	return state.CheckKeepsHolds(env, commandsOf(cmd))
 }

@@ -88,15 +88,12 @@ schedules:
 		require.Contains(t, outputOf(verb, file, "-o", "json"), "to resume it: hoist flag schedule resume a:default")
 	}
 
-	const resumes = "this edit resumes schedule a:default"
-	require.Contains(t, runHoist(t, "diff", edited).Stderr, resumes)
-	require.Contains(t, outputOf("apply", edited, "--change", "postpone"), resumes)
-	require.Contains(t, outputOf("change", "get", strings.TrimSpace(runHoist(t, "change", "list", "-o", "name").Stdout)), resumes)
+	mustRun(t, "apply", edited)
+	require.Regexp(t, `a:default .* held`, outputOf("flag", "schedule", "list"), "postponing a ramp does not resume it")
+	require.Contains(t, outputOf("eval", "a", "-o", "json"), `"off"`)
 
 	mustRun(t, "flag", "schedule", "resume", "a:default")
 	require.Contains(t, outputOf("eval", "a", "-o", "json"), `"on"`)
-	mustRun(t, "flag", "kill", "--all-rollouts")
-	require.Contains(t, outputOf("apply", edited), resumes)
 }
 
 func TestKillAllRollouts_KeepsRetiredFeaturesOffAndCountsSchedules(t *testing.T) {

@@ -2,6 +2,7 @@ package fsm
 
 import (
 	"bytes"
+	"cmp"
 	"fmt"
 	"slices"
 	"strings"
@@ -137,7 +138,7 @@ func (put PutSchedule) diff(env *Environment, d *CommandDiff) {
 	d.setSchedule(s.Flag, s.Rule)
 	d.put(Content{Schedules: []*model.Schedule{s}})
 	if s.Action != "" {
-		d.Lines = []string{scheduleText(s)}
+		d.Lines = []string{scheduleText(env.withInferredVariant(s))}
 		return
 	}
 	for _, x := range env.Overrides(s.Flag) {
@@ -150,6 +151,19 @@ func (put PutSchedule) diff(env *Environment, d *CommandDiff) {
 		levels = append(levels, fmt.Sprintf("%s from %s", model.Percent(l.Weight), l.At))
 	}
 	d.Lines = []string{s.Variant + " " + strings.Join(levels, ", ")}
+}
+
+// withInferredVariant returns a new percentage schedule with the variant that it gets if its author has named none.
+func (e *Environment) withInferredVariant(s *model.Schedule) *model.Schedule {
+	if s.Action != model.ActionPercentage || s.Variant != "" {
+		return s
+	}
+	inferred := *s
+	inferred.Variant = "the feature" // its flag or rule is created by the same request
+	if f := e.storedFlag(s.Flag); f != nil && model.ServeAt(f, s.RolloutTarget()) != nil {
+		inferred.Variant = cmp.Or(onVariant(f, model.ServeAt(f, s.RolloutTarget())), inferred.Variant)
+	}
+	return &inferred
 }
 
 // scheduleText describes the action and the times of a schedule.

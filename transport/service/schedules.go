@@ -46,6 +46,7 @@ func decodeScheduleRequest(m *hoistv1.Schedule) (*operations.ScheduleRequest, er
 		Name:      m.GetName(),
 		Flag:      m.GetFlag(),
 		Rule:      m.GetRule(),
+		Controls:  m.GetControls(),
 		Action:    m.GetAction(),
 		Start:     operations.TimestampText(m.GetStart()),
 		End:       operations.TimestampText(m.GetEnd()),

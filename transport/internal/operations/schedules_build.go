@@ -18,8 +18,10 @@ type ScheduleRequest struct {
 	Environment string `json:"environment,omitzero"`
 	Name        string `json:"name,omitzero"`
 	// ID of the rule whose result the schedule sets. If it is empty, the schedule sets what the flag serves when no rule matches.
-	Rule   string `json:"rule,omitzero"`
-	Action string `json:"action,omitzero"`
+	Rule string `json:"rule,omitzero"`
+	// Instead of `rule`: default or rule:ID. SET_PERCENTAGE needs one of the two fields if a rule of the flag has a percentage.
+	Controls string `json:"controls,omitzero"`
+	Action   string `json:"action,omitzero"`
 	// The variant or config value that SET_VALUE or SET_PERCENTAGE serves. For REMOVE_TARGET, it is the key of the user to remove from the
 	// flag's individually targeted users.
 	Value *evaluator.Value `json:"targetValue,omitzero"`
@@ -63,6 +65,9 @@ func (s Schedules) buildSchedule(env *fsm.Environment, in *ScheduleRequest) (*mo
 		return nil, FieldProblem("/action", "schedule.action", "an action is required: ENABLE, DISABLE, SET_VALUE or SET_PERCENTAGE")
 	}
 	if err := setTarget(out, in, record.Flag()); err != nil {
+		return nil, err
+	}
+	if err := setControls(out, in.Controls, record.Flag(), env.Overrides(in.Flag)); err != nil {
 		return nil, err
 	}
 	if err := s.checkCalendar(in.Cron, in.Zone); err != nil {

@@ -67,7 +67,9 @@ type Schedule struct {
 	// Set while a stop holds it.
 	Hold *Hold `protobuf:"bytes,130,opt,name=hold,proto3" json:"hold,omitempty"`
 	// For a schedule from flag files: the levels that it has not reached. start and target_percentage are those of its present level.
-	LaterLevels   []*ScheduleLevel `protobuf:"bytes,131,rep,name=later_levels,json=laterLevels,proto3" json:"later_levels,omitempty"`
+	LaterLevels []*ScheduleLevel `protobuf:"bytes,131,rep,name=later_levels,json=laterLevels,proto3" json:"later_levels,omitempty"`
+	// Only for Create: default or rule:ID, instead of rule. SET_PERCENTAGE needs one of the two if a rule of the flag has a percentage.
+	Controls      string `protobuf:"bytes,140,opt,name=controls,proto3" json:"controls,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -261,6 +263,13 @@ func (x *Schedule) GetLaterLevels() []*ScheduleLevel {
 		return x.LaterLevels
 	}
 	return nil
+}
+
+func (x *Schedule) GetControls() string {
+	if x != nil {
+		return x.Controls
+	}
+	return ""
 }
 
 // ScheduleLevel is a percentage that a schedule from flag files serves from a time on.
@@ -907,7 +916,7 @@ var File_hoist_v1_schedule_proto protoreflect.FileDescriptor
 
 const file_hoist_v1_schedule_proto_rawDesc = "" +
 	"\n" +
-	"\x17hoist/v1/schedule.proto\x12\bhoist.v1\x1a\x1cgoogle/protobuf/struct.proto\x1a\x1fgoogle/protobuf/timestamp.proto\x1a\x15hoist/v1/common.proto\"\xea\x06\n" +
+	"\x17hoist/v1/schedule.proto\x12\bhoist.v1\x1a\x1cgoogle/protobuf/struct.proto\x1a\x1fgoogle/protobuf/timestamp.proto\x1a\x15hoist/v1/common.proto\"\x87\a\n" +
 	"\bSchedule\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12\x12\n" +
 	"\x04name\x18\x02 \x01(\tR\x04name\x12 \n" +
@@ -933,7 +942,8 @@ const file_hoist_v1_schedule_proto_rawDesc = "" +
 	"\ablocker\x18\x14 \x01(\tR\ablocker\x12\x16\n" +
 	"\x06notice\x18x \x01(\tR\x06notice\x12#\n" +
 	"\x04hold\x18\x82\x01 \x01(\v2\x0e.hoist.v1.HoldR\x04hold\x12;\n" +
-	"\flater_levels\x18\x83\x01 \x03(\v2\x17.hoist.v1.ScheduleLevelR\vlaterLevels\x1a;\n" +
+	"\flater_levels\x18\x83\x01 \x03(\v2\x17.hoist.v1.ScheduleLevelR\vlaterLevels\x12\x1b\n" +
+	"\bcontrols\x18\x8c\x01 \x01(\tR\bcontrols\x1a;\n" +
 	"\rMetadataEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
 	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"[\n" +

@@ -33,9 +33,9 @@ func scheduleCommand(a *command.App) *cobra.Command {
 
 // scheduleOptions holds the options of "schedule create".
 type scheduleOptions struct {
-	name, rule, value, percent, cron, zone string
-	enable, disable, permanent             bool
-	metadata                               []string
+	name, rule, controls, value, percent, cron, zone string
+	enable, disable, permanent                       bool
+	metadata                                         []string
 }
 
 // scheduleCreateCommand resolves --at and --until to instants locally. A cron expression is sent unresolved, with its time zone, because
@@ -68,6 +68,7 @@ twice means the first occurrence.`,
 	f.StringVar(&o.zone, "timezone", "", "time zone of the local times, for example Europe/Berlin")
 	f.StringVar(&o.name, "name", "", "display name")
 	f.StringVar(&o.rule, "rule", "", "ID of the rule to override, instead of the default")
+	f.StringVar(&o.controls, "controls", "", "default or rule:ID; if a rule has a percentage, --percentage needs this option or --rule")
 	f.BoolVar(&o.permanent, "permanent", false, "edit the flag itself, once, instead of overriding it")
 	f.StringArrayVar(&o.metadata, "metadata", nil, "NAME=TEXT to store with the schedule; repeat for more")
 	c.RunE = func(cmd *cobra.Command, args []string) error {
@@ -112,6 +113,7 @@ func (o *scheduleOptions) build(a *command.App, cmd *cobra.Command, flag string)
 		Flag:     flag,
 		Name:     o.name,
 		Rule:     o.rule,
+		Controls: o.controls,
 		Cron:     o.cron,
 		Timezone: o.zone,
 		Land:     o.permanent,

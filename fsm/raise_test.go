@@ -237,8 +237,8 @@ func TestPlannedReduction_RunsInWhicheverOrderItWasWritten(t *testing.T) {
 	}
 }
 
-func TestPlannedStep_RunsAfterAnEditUnlessItWasALastingRaise(t *testing.T) {
-	for kind, percent := range map[string]int{"schedule": 20, "permanent": 20, "request": 20, "window": 60, "recurring": 60} {
+func TestPlannedStep_RunsAfterAnEditUnlessItWasASingleRaise(t *testing.T) {
+	for kind, percent := range map[string]int{"schedule": 20, "permanent": 20, "request": 20, "window": 20, "recurring": 60} {
 		r := newRelease(newNode(t), 50)
 		run := r.plan(kind, percent, 60)
 		r.edit(90)

@@ -69,7 +69,7 @@ func onlyRaises(s *model.Schedule, from evaluator.Serve) bool {
 		s.Weight >= flagrule.WeightsOf(from)[s.Variant] && !slices.ContainsFunc(flagrule.OtherServedVariants(from, s.Variant), isThird)
 }
 
-// plansRaise reports whether a new schedule gives a feature to more users, once and without an end.
+// plansRaise reports whether a new schedule gives a feature to more users, once.
 func (d scheduleDraft) plansRaise(t *itemEdit, s *model.Schedule) bool {
 	if d.state.version < stateversion.PlannedRaises {
 		return false
@@ -78,7 +78,15 @@ func (d scheduleDraft) plansRaise(t *itemEdit, s *model.Schedule) bool {
 		return false
 	}
 	served := lastingServe(t.flagDefinition(), t.overrides, s.RolloutTarget())
-	return onlyRaises(s, served) && isLastingIncrease(s, s.Variant, served)
+	return onlyRaises(s, served) && (isLastingIncrease(s, s.Variant, served) || d.isRaisingWindow(s, served))
+}
+
+// isRaisingWindow reports whether a percentage schedule gives its variant to more users than a serve does, once and until its end.
+func (d scheduleDraft) isRaisingWindow(s *model.Schedule, from evaluator.Serve) bool {
+	if d.state.version < stateversion.RaisingWindows {
+		return false
+	}
+	return s.Cron == "" && s.End != "" && s.Weight > flagrule.WeightsOf(from)[s.Variant]
 }
 
 // isPendingRaise reports whether x is a schedule that was created as a raise, and has not run.

@@ -16,12 +16,16 @@ import (
 // reads it. A default or rule whose forecast was partial has no entry.
 type Plan map[string]map[string][]exposure.Move
 
-// Add records the moves of a step in a default or rule. While a flag stays disabled no user loses anything, so only gains count.
+// Add records the moves of a step in a default or rule.
 func (p Plan) Add(before, after *evaluator.Flag, target string) {
-	moves := slices.DeleteFunc(Moves(before, after, target), func(m exposure.Move) bool {
-		return !before.Enabled && !after.Enabled && m.To == after.Off
-	})
+	moves := Moves(before, after, target)
 	if len(moves) == 0 {
+		return
+	}
+	// While a flag stays disabled no user loses anything, so the step is no planned reduction. If some users gain, the losses of the others
+	// are recorded too, because [IsOvertaken] would otherwise mistake them for a reversal.
+	hasGains := slices.ContainsFunc(moves, func(m exposure.Move) bool { return m.To != after.Off })
+	if !before.Enabled && !after.Enabled && !hasGains {
 		return
 	}
 	if p[after.Key] == nil {

@@ -143,7 +143,7 @@ func TestWrite_OtherOrderOfKeysIsNoChange(t *testing.T) {
 func TestChangeApply_LimitsThePatternsOfAMerge(t *testing.T) {
 	t.Parallel()
 	startDevServer(t)
-	mustRun(t, "flag", "create", "beta")
+	mustRun(t, "flag", "create", "beta", "--default", "off")
 	addRule := func(attribute string) []string { // each rule takes more than half of the limit
 		return []string{
 			"flag",

@@ -25,7 +25,7 @@ func TestFlagKill_NamesHeldSchedules(t *testing.T) {
 
 func TestFlagTarget_ReportsDisabledFlagInChangeRequest(t *testing.T) {
 	startDevServer(t)
-	mustRun(t, "flag", "create", "sale")
+	mustRun(t, "flag", "create", "sale", "--default", "off")
 	mustRun(t, "flag", "create", "other", "--enabled")
 	const note = "flag sale is disabled in dev"
 	require.Contains(t, runForOutput(t, "flag", "target", "sale", "on", "acme", "--change", "Pilot"), note)

@@ -119,7 +119,34 @@ func TestFirstRule_ReleasesOnlyToItsUsers(t *testing.T) {
 		outputOfLines(t, "flag create "+key+" "+c.create, c.edit, "flag enable "+key)
 		require.Equal(t, c.served, usersWithFeature(t, key, "ann", "bob"), key)
 	}
+}
+
+func TestFirstRule_LeavesTheDefaultToItsAuthorIfAPlanIsInvolved(t *testing.T) {
+	t.Parallel()
+	startDevServer(t)
+	const choice = "--default off to release it only to its targets"
+	servedLater := func(key, user string) string { return outputOf(t, "eval "+key+" -c targetingKey="+user+" --at +26h") }
+	for key, launch := range map[string]string{
+		"window":  "flag schedule create window --enable --at +24h --until +30h",
+		"request": "flag enable request --start-at +24h",
+	} {
+		outputOfLines(t, "flag create "+key, launch)
+		mustFail(t, failure.ExitUsage, choice, "flag", "target", key, "on", "ann")
+		mustFail(t, failure.ExitUsage, choice, "flag", "rule", "add", key, "--if", "plan in pro", "--then", "on")
+		outputOf(t, "flag target "+key+" on ann --default on")
+		require.Contains(t, servedLater(key, "bob"), "true", key)
+	}
+
+	outputOfLines(t, "flag create unapproved", "flag enable unapproved --change Launch")
+	mustFail(t, failure.ExitUsage, choice, "flag", "target", "unapproved", "on", "ann")
 
 	outputOfLines(t, "flag create sale", "flag schedule create sale --enable --at +24h --until +30h")
-	require.Contains(t, outputOf(t, "flag target sale on ann"), "will no longer release flag sale")
+	require.Contains(t, outputOf(t, "flag target sale on ann --default off"), "will no longer release flag sale")
+	require.Contains(t, servedLater("sale", "bob"), "false")
+
+	outputOf(t, "flag create planned")
+	mustFail(t, failure.ExitUsage, choice, "flag", "target", "planned", "on", "ann", "--start-at", "+24h")
+	mustFail(t, failure.ExitUsage, choice, "flag", "target", "planned", "on", "ann", "--change", "Pilot")
+	outputOfLines(t, "flag target planned on ann --start-at +24h --default on", "flag enable planned")
+	require.Contains(t, servedLater("planned", "bob"), "true")
 }

@@ -33,7 +33,8 @@ func flagTargetCommand(a *command.App) *cobra.Command {
 		Use:   "target FLAG VARIANT USER...",
 		Short: "Serve a variant to individual users, by their targeting keys",
 		Long: `Serve a variant to the users with these targeting keys; a protected environment such as production needs --change TITLE.
-The first target of a disabled flag also makes the off variant its default, so that enabling the flag reaches only the targets.
+The first target of a disabled flag also makes the off variant its default, so that enabling the flag reaches only the targets. In a
+request, with a start time, or if the flag has plans, you must choose with --default.
 
 Each variant has one list of targets. A new list precedes all rules, and a
 rule that you later put before a list overrides it. A user who is a target of another variant is moved, and a removal fails if the user would
@@ -73,6 +74,7 @@ add". For long lists, use a segment too.`,
 	c.Flags().StringArrayVar(&userOptions, "user", nil, "targeting key, instead of the arguments VARIANT and USER; repeat for more")
 	c.Flags().StringVar(&variantOption, "variant", "on", "with --user: the variant")
 	addUntilOption(c)
+	addDefaultOption(c)
 	c.MarkFlagsMutuallyExclusive("remove", "until")
 	c.RunE = func(cmd *cobra.Command, args []string) error {
 		until, err := readUntilOption(a, cmd, w)

@@ -70,6 +70,9 @@ func TestUpgrade_ReplacedServersCanDowngrade(t *testing.T) {
 	hoisttest.StartServer(t, "--data-dir", dir, "--insecure-no-auth", "--gossip", gossip[0])
 	mustRun(t, "health", "--current", "--wait")
 	fresh := t.TempDir()
+	key, err := os.ReadFile(filepath.Join(dir, "gossip.key"))
+	require.NoError(t, err)
+	require.NoError(t, os.WriteFile(filepath.Join(fresh, "gossip.key"), key, 0o600))
 	hoisttest.StartServer(t, "--data-dir", fresh, "--insecure-no-auth", "--join", gossip[0])
 	hoisttest.WaitFor(t, "the new server knows that its cluster is of an older release", func() bool {
 		var noted storage.Progress

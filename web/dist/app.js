@@ -1,1 +1,1 @@
-import"./chunk-7QDJ7JL5.js";
+import"./chunk-XC3WK55F.js";

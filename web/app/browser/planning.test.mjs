@@ -255,6 +255,24 @@ test("unkill: a dated rollout and a conflicting request stay held", async (t) =>
   assert.match(await planned("Conflicting").innerText(), /Held/);
 });
 
+test("a held request stays held when it is rescheduled, and its page resumes it", async (t) => {
+  const postponed = flag("postponed", { enabled: true, default: { variant: "off" } });
+  await hoist.call("FlagService/Put", { flag: postponed });
+  const write = { changeTitle: "Postponed launch", startAt: "2040-01-05T08:00:00Z" };
+  const { receipt } = await hoist.call("FlagService/Put", { flag: { ...postponed, default: { variant: "on" } }, write });
+  await hoist.call("FlagService/Kill", { key: "postponed" });
+  await hoist.call("ChangeService/Move", { id: receipt.changeId, move: "schedule", scheduledAt: "2040-02-05T08:00:00Z" });
+  const page = await open(t, `review=${receipt.changeId}`);
+  await page.getByText(/It is held, because flag postponed was killed/).waitFor();
+  await page.getByText(/does not start until it is resumed/).waitFor();
+
+  await button(page, "Resume").click();
+  await page.getByRole("dialog").getByRole("button", { name: "Resume", exact: true }).click();
+  await page.getByText("Resumed: Postponed launch").waitFor();
+  const { change } = await hoist.call("ChangeService/Get", { id: receipt.changeId });
+  assert.deepEqual([change.status, change.scheduledAt], ["SCHEDULED", "2040-02-05T08:00:00Z"]);
+});
+
 test("production: a missing flag offers its promotion, and only a copy made there opens a request by default", async (t) => {
   const own = await startDevServer({ flags: [flag("first")] });
   t.after(own.stop);

@@ -46,7 +46,7 @@ export function confirmScheduleAction(
     shows: method === "Pause" ? "stop" : [shownSchedules(env, schedules), shownFlags(env, [flag.key ?? ""])],
     act: async () => {
       const written = await write(`ScheduleService/${method}`, request, `${verb} a planned change of ${flag.key}`);
-      reportWrite(written.receipt, written.plannedWrite?.status === "not scheduled" ? "It waits for approval." : done);
+      reportWrite(written.receipt, written.plannedWrite?.status === "not scheduled" ? "Resumed. It does not run by itself yet." : done);
       reloadReviews();
     },
   });
@@ -80,7 +80,7 @@ function actionsOf(editor: FlagEditor, change: PlannedChange): (Action | false |
   const { review, target, schedules = [] } = change;
   if (review) {
     return [
-      change.heldBy ? ["Resume", "change.edit", () => confirmScheduleAction("Resume", editor, change)] : undefined,
+      change.heldBy ? ["Resume", "change.resume", () => confirmScheduleAction("Resume", editor, change)] : undefined,
       ["Edit", "change.edit", () => onDemand(() => editRequest(review))],
       ["Cancel", "change.cancel", () => onDemand(() => cancelRequest(review))],
     ];

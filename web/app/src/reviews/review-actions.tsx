@@ -27,7 +27,7 @@ import {
 } from "../shared/review-status";
 import { shownChange } from "../shared/shown-objects";
 import { self } from "../server/store";
-import { dryRun, write } from "../server/write";
+import { dryRun, isProtected, reportWrite, write } from "../server/write";
 import { WriteEffect, Effect } from "../parts/effect";
 import { GuardResult } from "../rollouts/guards";
 import { confirmPromotionRevert } from "../activity/revert";
@@ -79,7 +79,9 @@ function confirmSchedule(change: ChangeJson, done: () => void): void {
     title: "Schedule this change",
     effect: () => <EditedEffect opened={change} current={shown.value} />,
     text:
-      `It is applied to ${change.environment} automatically, unless something blocks it by then.` +
+      (change.hold
+        ? "It stays held, and runs at the new time only if it is resumed."
+        : `It is applied to ${change.environment} automatically, unless something blocks it by then.`) +
       (change.startAt && change.requiredApprovals ? ` A time before ${formatInstant(change.startAt)} needs new approvals.` : ""),
     more: () => (
       <div class="field">
@@ -99,10 +101,27 @@ function confirmSchedule(change: ChangeJson, done: () => void): void {
       }
       const move = { id: change.id, move: "schedule", scheduledAt, timezone: zoneOf(time.value), diffHash: shown.value.diffHash };
       const { change: moved } = await write("ChangeService/Move", move);
-      toast.value = {
-        text: `${moved?.status === "PENDING" ? "Proposed" : "Scheduled"} for ${formatInstant(scheduledAt)}: ${change.title}`,
-      };
+      const result = moved?.hold ? "Still held, and planned" : moved?.status === "PENDING" ? "Proposed" : "Scheduled";
+      toast.value = { text: `${result} for ${formatInstant(scheduledAt)}: ${change.title}` };
       done();
+    },
+  });
+}
+
+function confirmResume(change: ChangeJson, done: () => void): void {
+  const env = change.environment ?? "";
+  const request = { environment: env, ids: [change.id ?? ""] };
+  const preview = () => dryRun("ScheduleService/Resume", request);
+  openDialog({
+    title: "Resume this request?",
+    effect: () => <WriteEffect dryRun={preview} />,
+    text: `It is held, because ${change.hold?.reason}.${isProtected(env) ? ` Resuming it needs approval in ${env}.` : ""}`,
+    action: isProtected(env) ? "Propose" : "Resume",
+    dismiss: "Back",
+    shows: [shownChange(change)],
+    act: async () => {
+      const { receipt } = await write("ScheduleService/Resume", request, `Resume: ${change.title}`).finally(done);
+      reportWrite(receipt, `Resumed: ${change.title}`);
     },
   });
 }
@@ -201,6 +220,7 @@ function Approvals({ change, promotion, obstacle }: { change: ChangeJson; promot
   const approvers = groups.length > 0 ? `members of ${groups.join(", ")}` : "any approver";
   return (
     <ul class="facts">
+      {change.hold && <Fact icon="warn">It is held, because {change.hold.reason}. It does not run until someone resumes it.</Fact>}
       {change.approvals?.map((a, i) => (
         <Fact key={i} icon={a.lapsed ? "warn" : "check"}>
           <b>{actorName(a.by)}</b> approved at <When at={a.at} />
@@ -298,7 +318,7 @@ export function ReviewActions({ change, promotion, acknowledge, edited, done }: 
   const completesApprovals = change.needsOperator
     ? missingApprovals(change) <= 1 && !missingRole("flag.unkill", env)
     : missingApprovals(change) === 1;
-  const isLastApproval = canApprove && completesApprovals && change.kind !== "review" && change.status !== "SCHEDULED";
+  const isLastApproval = canApprove && completesApprovals && change.kind !== "review" && change.status !== "SCHEDULED" && !change.hold;
   const approvers = [...validApprovals(change).map((a) => a.by), ...(canApprove ? [self.value?.actor] : [])];
   const needsExecutor = change.status !== "SCHEDULED" && needsIndependentExecutor(change, approvers);
   const mayExecute = !acknowledge && !(needsExecutor && (canApprove || change.reviewPermission?.approved));
@@ -315,6 +335,7 @@ export function ReviewActions({ change, promotion, acknowledge, edited, done }: 
     };
   const candidates: (RequestAction | false | undefined | "")[] = [
     acknowledge && { label: "I have read the new diff", isNextStep: true, run: acknowledge },
+    change.hold && { verb: "change.resume", label: "Resume", isNextStep: true, run: () => confirmResume(change, done) },
     mustValidate && step("validate", "Revalidate"),
     appliesAtOnce
       ? step("approve", "Approve and apply", () => approveAndApply(change, comment))

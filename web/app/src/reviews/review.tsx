@@ -161,7 +161,7 @@ function StartTime({ change }: { change: ChangeJson }) {
   const isScheduled = change.status === "SCHEDULED";
   const at = isScheduled ? change.scheduledAt : change.startAt;
   if (!at) {
-    return change.autoApply && change.status === "PENDING" ? <p class="start-time">Its last approval applies it.</p> : null;
+    return change.autoApply && change.status === "PENDING" && !change.hold ? <p class="start-time">Its last approval applies it.</p> : null;
   }
   const isInEffect = change.effect?.rows?.some((row) => !row.folded && Date.parse(row.start ?? "") === Date.parse(at));
   const time = <b>{formatInstant(at)}</b>;
@@ -170,6 +170,8 @@ function StartTime({ change }: { change: ChangeJson }) {
       <Icon name="clock" />
       {isScheduled ? (
         <span>Scheduled for {isInEffect ? "that time" : time}.</span>
+      ) : change.hold ? (
+        <span>It was planned for {time}, and does not start until it is resumed.</span>
       ) : startsLater(change) ? (
         <span>Starts {isInEffect ? "at that time" : <>on {time}</>}, once it is approved.</span>
       ) : (

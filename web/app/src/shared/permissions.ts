@@ -33,6 +33,7 @@ export const roles = {
   "change.comment": "editor",
   "change.apply": "editor",
   "change.request-review": "editor",
+  "change.resume": "editor",
   "change.schedule": "editor",
   "change.cancel": "editor",
   "change.rollback": "editor",

@@ -41,7 +41,7 @@ export const isBlocked = (c: ChangeJson): boolean =>
 export const needsApproval = (c: ChangeJson): boolean =>
   allows(c, "approve") &&
   !isBlocked(c) &&
-  (missingApprovals(c) > 0 || Boolean(c.needsOperator) || (c.status !== "SCHEDULED" && !allows(c, "apply")));
+  (missingApprovals(c) > 0 || Boolean(c.needsOperator) || (c.status !== "SCHEDULED" && !c.hold && !allows(c, "apply")));
 
 /** waitsForFreeze reports whether only a freeze keeps a scheduled request from running. A promotion does not wait, but fails. */
 export const waitsForFreeze = (c: ChangeJson): boolean =>

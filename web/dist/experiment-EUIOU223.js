@@ -1,1 +1,0 @@
-import{b as o,c as r}from"./chunk-L2SODBNZ.js";import"./chunk-EVIKTYDY.js";import"./chunk-X4ABZ7KJ.js";import"./chunk-QALCBSKY.js";import"./chunk-HHBJ7BU7.js";import"./chunk-XDGOVFG6.js";import"./chunk-JWG2I4OL.js";import"./chunk-NVHBDLTB.js";import"./chunk-A34NHHV3.js";import"./chunk-7QDJ7JL5.js";export{r as Experiment,o as State};

@@ -1,1 +1,0 @@
-import{a as o,b as r}from"./chunk-UIAH2EGS.js";import"./chunk-IJ7KCULQ.js";import"./chunk-XDGOVFG6.js";import"./chunk-NVJAEOCV.js";import"./chunk-W3N64OFD.js";import"./chunk-JWG2I4OL.js";import"./chunk-NVHBDLTB.js";import"./chunk-A34NHHV3.js";import"./chunk-7QDJ7JL5.js";export{r as ReviewActions,o as confirmCancel};

@@ -1,1 +1,0 @@
-import{a as o,b as r,c as m}from"./chunk-NVJAEOCV.js";import"./chunk-W3N64OFD.js";import"./chunk-JWG2I4OL.js";import"./chunk-NVHBDLTB.js";import"./chunk-A34NHHV3.js";import"./chunk-7QDJ7JL5.js";export{o as editActions,r as editAlternative,m as unblockActions};

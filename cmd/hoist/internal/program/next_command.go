@@ -1,6 +1,7 @@
 package program
 
 import (
+	"slices"
 	"strings"
 
 	"github.com/spf13/cobra"
@@ -23,7 +24,7 @@ func nextCommand(a *command.App, c *cobra.Command, args []string, info *hoistv1.
 		if isAboutPromotion && detail.GetObject() == string(model.ObjectChange)+"/"+c.Flags().Arg(0) && kind != model.KindFrozen {
 			line = "hoist promotion get " + output.ShellWord(c.Flags().Arg(0))
 		}
-		if environment := detail.GetEnvironment(); environment != "" {
+		if environment := detail.GetEnvironment(); environment != "" && lacksEnvironment(line) {
 			line += " -e " + output.ShellWord(environment)
 		}
 		return failure.Step(line+a.Target.Options, detail.GetRemedy())
@@ -40,6 +41,19 @@ func nextCommand(a *command.App, c *cobra.Command, args []string, info *hoistv1.
 		return "hoist promotion drift " + output.ShellWord(c.Flags().Arg(0)) + a.Target.Options
 	}
 	return ""
+}
+
+// lacksEnvironment reports whether a command line has no -e, although its command accepts that option.
+func lacksEnvironment(line string) bool {
+	words := strings.Fields(strings.TrimPrefix(line, "hoist "))
+	if slices.Contains(words, "-e") {
+		return false
+	}
+	found, _, err := newRootCommandFor(&command.App{}, words).Find(words)
+	if err != nil || found.HasSubCommands() {
+		return true // a newer server may name a command that this release lacks, and most commands need the environment
+	}
+	return found.Flag("env") != nil
 }
 
 // commandLine returns the arguments as a shell command, with a placeholder for a token.

@@ -20,7 +20,7 @@ git cat-file -e "$commit^{commit}" 2>/dev/null || git fetch -q --unshallow 2>/de
 	echo "skip rolling upgrade: $commit is not in the history of this checkout, and it could not be fetched"
 
 export GOGC=400 # the compiler needs less CPU time
-check "protobuf API" npx --yes @bufbuild/buf@1.75.0 breaking transport/proto --against "conformance/released/$commit/api.binpb"
+check "protobuf API" npx --yes @bufbuild/buf@1.76.0 breaking transport/proto --against "conformance/released/$commit/api.binpb"
 HOIST_BINARY=$PWD/bin/hoist check "Go API, commands, settings, routes, metrics" test_interfaces
 check "data of releases" tools/gotest.sh -count=1 -timeout 30m -run EveryRelease ./cmd/hoist
 HOIST_BINARY=$PWD/bin/hoist HOIST_RELEASES=1 check "rolling upgrade from $commit" \

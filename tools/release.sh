@@ -14,7 +14,7 @@ mkdir "conformance/released/$commit"
 
 echo "Go API, protobuf API"
 (cd conformance && HOIST_SOURCE=$source go test -count=1 -run '^TestGoAPI_' ./released -update)
-(cd "$source/transport/proto" && npx --yes @bufbuild/buf@1.75.0 build --exclude-source-info -o "$top/conformance/released/$commit/api.binpb")
+(cd "$source/transport/proto" && npx --yes @bufbuild/buf@1.76.0 build --exclude-source-info -o "$top/conformance/released/$commit/api.binpb")
 echo "commands, options, settings, routes, JSON fields, metrics"
 (cd conformance && HOIST_BINARY=$binary go test -count=1 -run '^TestInterface_KeepsReleasedItems$' ./released -update)
 echo "data: a data directory, a backup, the files of an edge and an SDK, an audit export"

@@ -11,7 +11,7 @@ import { OFREPProvider } from '@openfeature/ofrep-provider';
 import { OFREPWebProvider } from '@openfeature/ofrep-web-provider';
 import { convertedContext } from './context.mjs';
 
-globalThis.EventSource = EventSource; // Node 20 has none
+globalThis.EventSource = EventSource; // Node has none by default
 
 const [baseUrl, serverToken, clientToken] = process.argv.slice(2);
 /** @type {(token: string) => [string, string][]} */

@@ -5,7 +5,7 @@ import { EventSource } from 'eventsource';
 import { OpenFeature } from '@openfeature/web-sdk';
 import { OFREPWebProvider } from '@openfeature/ofrep-web-provider';
 
-globalThis.EventSource = EventSource; // Node 20 has none
+globalThis.EventSource = EventSource; // Node 20, which the contract tests use, has none
 
 for await (const line of createInterface({ input: process.stdin })) {
   /** @type {{op: string, flag: string, options: {addr: string, token: string, context: Record<string, string>}}} */

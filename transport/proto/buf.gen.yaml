@@ -1,6 +1,6 @@
 # Regenerates transport/api from this folder; run it here:
 #
-#	cd transport/proto && npx --yes @bufbuild/buf@1.75.0 generate
+#	cd transport/proto && npx --yes @bufbuild/buf@1.76.0 generate
 #
 # The plugins are tools of go.mod, so their versions are pinned there. `go run` starts them, because `go tool` ignores GOFLAGS and would
 # compile the standard library again. The output is committed: building and testing hoist needs neither buf nor Node.

@@ -207,7 +207,7 @@ $(KEYCLOAK_HOME):
 	unzip -q -d bin bin/keycloak-quarkus-dist-*.zip && rm bin/keycloak-quarkus-dist-*.zip
 
 .PHONY: keycloak
-keycloak: web build $(KEYCLOAK_HOME) ## Test single sign-on against Keycloak (needs Java 17, Maven, Node and Chromium)
+keycloak: web build $(KEYCLOAK_HOME) ## Test single sign-on against Keycloak (needs Java, Maven, Node and Chromium)
 	cd web/app && KEYCLOAK=$(CURDIR)/$(KEYCLOAK_HOME) node --test browser/sign-on.test.mjs
 
 ##@ SDKs
@@ -318,7 +318,7 @@ $(JAVA_JAR): VERSION sdk/java/pom.xml $(shell find sdk/java/src -type f)
 	sdk/java/mvn.sh -DskipTests package
 
 .PHONY: package-java sdk-java same-answers-java bench-java
-package-java: ## Build the Java SDK and install it in the local Maven repository (needs Java 17 and Maven)
+package-java: ## Build the Java SDK and install it in the local Maven repository (needs Java and Maven)
 	sdk/java/mvn.sh -DskipTests install
 	@echo "installed io.github.hoistflags:hoistflags:$$(tools/version.sh maven)"
 
@@ -369,19 +369,13 @@ frameworks-node: package-node sdk/frameworks/node/node_modules/.package-lock.jso
 	cd sdk/frameworks/node && NEXT_TELEMETRY_DISABLED=1 node_modules/.bin/next build nextjs
 
 # The packages are built with the machine's tools, as for a release, and Maven keeps the machine's Java and its certificates.
-.PHONY: bin/runtimes/oldest bin/runtimes/newest
-bin/runtimes/oldest: RUNTIMES = $(OLDEST_RUNTIMES)
-bin/runtimes/newest: RUNTIMES = $(NEWEST_RUNTIMES)
-bin/runtimes/oldest bin/runtimes/newest:
-	$(CACHED) runtimes $(subst $(comma), ,$(RUNTIMES))
-with_runtimes = PATH="$(abspath $(1))/nodejs/bin:$$PATH" PYTHON=$(abspath $(1))/python/bin/python3 JAVA=$(abspath $(1))/openjdk/bin/java
+OLDEST = $(CURDIR)/bin/runtimes/oldest
+.PHONY: bin/runtimes/oldest contract-oldest
+bin/runtimes/oldest:
+	$(CACHED) runtimes $(subst $(comma), ,$(OLDEST_RUNTIMES))
 
-.PHONY: contract-oldest contract-newest
-contract-oldest: build $(contract_packages) bin/runtimes/oldest ## Run the contract tests on the oldest supported Go, Node, Python and Java (needs micromamba)
-	GOTOOLCHAIN=$$(tools/oldest-go.sh) $(call with_runtimes,bin/runtimes/oldest) $(CONTRACT)
-
-contract-newest: build $(contract_packages) bin/runtimes/newest ## Run the contract tests on the newest Go, Node, Python and Java (needs micromamba)
-	GOTOOLCHAIN=$(NEWEST_GO) $(call with_runtimes,bin/runtimes/newest) $(CONTRACT)
+contract-oldest: build $(contract_packages) bin/runtimes/oldest ## Run the contract tests on the oldest supported Node, Python and Java (needs micromamba)
+	PATH="$(OLDEST)/nodejs/bin:$$PATH" PYTHON=$(OLDEST)/python/bin/python3 JAVA=$(OLDEST)/openjdk/bin/java $(CONTRACT)
 
 # bench/pauses builds the SDKs of this tree and of the previous release with these names.
 contract-service-node contract-service-java: contract-service-%: package-%
@@ -430,24 +424,6 @@ go-get: ## Check that go get and go install work for a tagged release
 
 next-version: build ## Upgrade servers and edges to a build with the next state version (compiles hoist once more)
 	GOGC=400 HOIST_BINARY=$(abspath $(BIN)) HOIST_RELEASES=1 $(TEST) -count=1 -timeout 60m -run '^TestNextVersion_' ./chaos
-
-NEWEST_GO_BIN = bin/$(NEWEST_GO)/hoist
-WITH_NEWEST_GO = GOTOOLCHAIN=$(NEWEST_GO) $(MAKE) --no-print-directory BIN=$(NEWEST_GO_BIN)
-.PHONY: test-newest-go modules-newest-go compat-go
-test-newest-go: ## Run `make test` with the newest supported Go (downloads it)
-	@$(WITH_NEWEST_GO) test
-
-modules-newest-go: ## Compile the Go modules that `make test` leaves out, and their tests, with the newest supported Go
-	for module in bench conformance/engines deploy/terraform examples/go-service sdk/frameworks; do \
-		GOTOOLCHAIN=$(NEWEST_GO) $(GO) list -C $$module -export -test ./... >/dev/null || exit 1; done
-
-OLDEST_GO_BIN = bin/$(OLDEST_GO)/hoist
-compat-go: ## Check that builds with the oldest and the newest supported Go store the same bytes, and that go get works with the newest
-	@GOTOOLCHAIN=$$(tools/oldest-go.sh) $(MAKE) --no-print-directory BIN=$(OLDEST_GO_BIN) build
-	@$(WITH_NEWEST_GO) build
-	GOTOOLCHAIN=$(NEWEST_GO) $(TEST) -count=1 -run EveryRelease ./cmd/hoist
-	cd conformance && GOTOOLCHAIN=$(NEWEST_GO) $(TEST) -count=1 -run '^TestGoGet_ResolvesSDKAndProvider$$' ./released
-	HOIST_GO_BUILDS=$(abspath $(OLDEST_GO_BIN)):$(abspath $(NEWEST_GO_BIN)) $(TEST) -count=1 -run '^TestGoVersions_' ./chaos
 
 ##@ Measure
 

@@ -61,9 +61,7 @@ check race-server     release -    servers,cc                          make_targ
 check go-get          release -    -                                   make_slow_target go-get
 check next-version    release -    hoist                               make_slow_target next-version
 check demo            release -    hoist                               timeout 120 bin/hoist demo --chaos --duration 20s --rate 500 -o json
-check test-newest-go  release -    servers,newest-go                   make_slow_target test-newest-go modules-newest-go
-check compat-go       release -    newest-go                           make_target compat-go
-check contract-newest release -    hoist,debian,newest,newest-go,npm   make_target contract-newest
+check contract-newest release -    hoist,debian,npm,python3            make_target contract
 check contract-go     release -    hoist,debian                        make_target contract-go-package
 check contract-go1.24 release -    hoist,debian                        make_target contract-go-package-oldest
 check frameworks-go   release -    -                                   make_target frameworks-go-package

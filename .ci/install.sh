@@ -11,8 +11,6 @@ is_available() {
 	case $1 in
 	- | hoist | debian | servers | oldest) ;; # without the last three, only some tests are skipped
 	root) have apt-get dpkg && [ "$(id -u)" = 0 ] ;;
-	newest) [ -d bin/runtimes/newest ] ;;
-	newest-go) GOTOOLCHAIN=$NEWEST_GO go version >/dev/null ;;
 	*) have "$1" ;;
 	esac
 }
@@ -28,16 +26,14 @@ install_debian_packages() {
 }
 
 install_needs() {
-	local age
 	if is_needed debian || is_needed servers; then install_debian_packages; fi
 	if is_needed servers; then
 		make --no-print-directory test-servers ||
 			echo "skip the tests with Kubernetes, Helm, MinIO, DuckDB and Envoy: they could not be installed with micromamba and pip"
 	fi
-	for age in oldest newest; do
-		is_needed $age || continue
-		make --no-print-directory bin/runtimes/$age || echo "skip the $age Node, Python and Java: they could not be installed with micromamba"
-	done
+	if is_needed oldest; then
+		make --no-print-directory bin/runtimes/oldest || echo "skip the oldest Node, Python and Java: they could not be installed with micromamba"
+	fi
 }
 
 # A run writes up to 15 GiB, and the servers of the tests reject writes when less than 5 % of the disk is free.

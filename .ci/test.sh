@@ -5,7 +5,7 @@ cd "$(dirname "$0")/.."
 repository=$(mktemp -d)
 export GOTEST=$PWD/tools/gotest.sh
 trap 'rm -rf "$repository"' EXIT
-tar -c .ci tools/{cached.sh,check.sh,previous-release.sh,oldest-go.sh,test-packages.sh,versions.env} | tar -x -C "$repository"
+tar -c .ci tools/{cached.sh,check.sh,previous-release.sh,test-packages.sh} | tar -x -C "$repository"
 cd "$repository"
 mkdir bin chart inner middle outer skipped
 echo /bin/ >.gitignore
@@ -37,7 +37,7 @@ step() {
 free_disk_space() { :; }
 compile_dependencies() { :; }
 TABLE
-printf 'module example.com/m\ngo 1.26\n' >go.mod
+printf 'module example.com/m\ngo 1.27\n' >go.mod
 echo 'package inner; const N = 1' >inner/inner.go
 echo 'package middle; import "example.com/m/inner"; const N = inner.N' >middle/middle.go
 echo 'package outer; import ("testing"; "example.com/m/middle")

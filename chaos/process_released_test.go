@@ -153,10 +153,7 @@ func getReadyz(t *testing.T, edge string) string {
 // The servers of the previous release are upgraded one at a time under load. Two are downgraded again, one of them after all were upgraded.
 // Writes continue, no acknowledged write is lost, and the states are equal.
 func TestReleases_RollingUpgradeLosesNoWrite(t *testing.T) {
-	testRollingUpgrade(t, previousBinary(t), hoistBinary(t))
-}
-
-func testRollingUpgrade(t *testing.T, older, this string) {
+	older, this := previousBinary(t), hoistBinary(t)
 	h := chaos.NewHistory(time.Now())
 	c := startReleaseCluster(t, h, older)
 	w := c.Processes

@@ -9,11 +9,11 @@ export CGO_ENABLED=0 GOGC=400
 # install_go_tool FILE MODULE_FOLDER PACKAGE
 install_go_tool() { "$go" build -C "$2" -ldflags '-s -w' -o "$1" "$3"; }
 
-# install_release FOLDER COMMIT uses the oldest Go, because the releases up to state version 5 do not compile with Go 1.27.
+# install_release FOLDER COMMIT needs GOTOOLCHAIN=go1.26.8 for a release up to state version 5, which Go 1.27 does not compile.
 install_release() {
 	mkdir -p "$1/source"
 	git archive "$2" | tar -x -C "$1/source"
-	GOTOOLCHAIN=$(tools/oldest-go.sh) "$go" build -C "$1/source" -trimpath -buildvcs=false -ldflags '-s -w' -o "$1/hoist" ./cmd/hoist
+	"$go" build -C "$1/source" -trimpath -buildvcs=false -ldflags '-s -w' -o "$1/hoist" ./cmd/hoist
 	rm -rf "$1/source"
 }
 

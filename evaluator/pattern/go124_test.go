@@ -1,6 +1,7 @@
 package pattern
 
 import (
+	"fmt"
 	"maps"
 	"regexp/syntax"
 	"slices"
@@ -13,9 +14,10 @@ import (
 
 // `make same-answers-go` runs the result with the parser of Go 1.24.
 func TestRewriteForGo124_KeepsMeaningWithoutNewerNames(t *testing.T) {
-	if unicode.Version != "15.0.0" {
-		t.Skip("Go 1.24 has Unicode 15")
-	}
+	// The rewriting lists the characters that Unicode 15 lacks, because Go 1.24 has that version. This Go's parser has a newer one.
+	original, members := unassignedMembers, formatMembers(unicode.Cn)
+	unassignedMembers = func() string { return members }
+	t.Cleanup(func() { unassignedMembers = original })
 	patterns := []string{`\pl+`, `\Q\pl[\E\pl`, `\\pl`, `[]\p{ascii}]`, `[^]\P{ascii}]`, `[[:alpha:]\p{LC}]`, `\[\p{LC}\]`, `[\p{Cn}-z]`}
 	names := append(slices.Collect(maps.Keys(unicode.CategoryAliases)), "any", "ASCII", "Assigned", "Cn", "C", "LC", "greek", "l u")
 	for _, name := range names {
@@ -35,4 +37,18 @@ func TestRewriteForGo124_KeepsMeaningWithoutNewerNames(t *testing.T) {
 		require.NotRegexp(t, `\\[pP]\{(LC|Cn|[a-z]|\^)`, rewritten, text)
 		require.NotRegexp(t, `\\[pP]\{[^}]{3}`, strings.NewReplacer("Any", "", "Greek", "").Replace(rewritten), text)
 	}
+}
+
+func formatMembers(table *unicode.RangeTable) string {
+	var members strings.Builder
+	for r := rune(0); r <= unicode.MaxRune; r++ {
+		first := r
+		for unicode.Is(table, r) {
+			r++
+		}
+		if r > first {
+			fmt.Fprintf(&members, `\x{%X}-\x{%X}`, first, r-1)
+		}
+	}
+	return members.String()
 }

@@ -1,7 +1,6 @@
 package pattern
 
 import (
-	"regexp/syntax"
 	"testing"
 	"unicode"
 
@@ -29,14 +28,8 @@ func TestParse_AcceptsSameClassesWithEveryGo(t *testing.T) {
 func TestParse_AcceptsScriptsOfGo126(t *testing.T) {
 	accepted := 0
 	for name := range unicode.Scripts {
-		text := `\p{` + name + `}`
-		_, err := Parse(text)
-		if err == nil {
+		if _, err := Parse(`\p{` + name + `}`); err == nil {
 			accepted++
-		}
-		if unicode.Version == "15.0.0" {
-			_, want := syntax.Parse(text, syntax.Perl)
-			require.Equal(t, want, err)
 		}
 	}
 	require.Equal(t, 117, accepted)

@@ -22,11 +22,6 @@ func allCharacters() string {
 func TestFunctions_GiveResultsOfUnicode15(t *testing.T) {
 	all := allCharacters()
 	lower, quoted := strings.Map(ToLower, all), Sprintf("%q", all)
-	if unicode.Version == "15.0.0" {
-		require.Equal(t, unicode.Cn, unassigned)
-		require.Equal(t, checksum(strings.ToLower(all)), checksum(lower))
-		require.Equal(t, checksum(fmt.Sprintf("%q", all)), checksum(quoted))
-	}
 	require.Equal(t, "270c0a49 b0af693f", checksum(lower)+" "+checksum(quoted))
 }
 

@@ -40,7 +40,7 @@ jobs:
           key: hoist-${{ env.HOIST_VERSION }}-${{ runner.os }}-${{ runner.arch }}
       - if: steps.cache.outputs.cache-hit != 'true'
         uses: actions/setup-go@v6
-        with: {go-version: "1.26", cache: false}
+        with: {go-version: "1.27", cache: false}
       - name: Install hoist
         if: steps.cache.outputs.cache-hit != 'true'
         run: CGO_ENABLED=0 GOBIN="$HOME/.hoist-bin" go install "github.com/hoistflags/hoist/cmd/hoist@$HOIST_VERSION"

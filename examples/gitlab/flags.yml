@@ -2,7 +2,7 @@
 # add a pipeline schedule for the main branch. workloads.yaml has the bindings with which the jobs sign in. In the project's
 # job token permissions, allow git push requests.
 .hoist:
-  image: golang:1.26
+  image: golang:1.27
   timeout: 30m # also the lifetime of the ID token, which must outlast the installation
   variables:
     HOIST_VERSION: v1.0.0 # the tag or commit that your servers run

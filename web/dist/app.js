@@ -1,1 +1,1 @@
-import"./chunk-XC3WK55F.js";
+import"./chunk-RLEMN4JP.js";

@@ -1,4 +1,4 @@
-// Code generated from Unicode 15.0.0 by "go test ./sdk/randomcases -update". DO NOT EDIT.
+// Code generated from the Unicode 15.0.0 tables of Go 1.26. DO NOT EDIT.
 
 /** The letters that have a lower case, and how far away that is. */
 export const LOWER_CASE: [first: number, last: number, step: number, distance: number][] = [

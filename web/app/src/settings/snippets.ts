@@ -198,7 +198,7 @@ export const sdks: [Sdk, ...Sdk[]] = [
     name: "go",
     label: "Go",
     kind: "srv",
-    requires: "Needs Go 1.24 or later, and Go 1.26 for make. Run it in your module.",
+    requires: "Needs Go 1.24 or later, and Go 1.27 for make. Run it in your module.",
     install: [
       `make -C ${clonePath} package-go`,
       `cp -R ${clonePath}/bin/hoist-go .`,

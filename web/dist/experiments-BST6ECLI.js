@@ -1,1 +1,0 @@
-import{b as o,c as r}from"./chunk-XUQKTQA7.js";import"./chunk-A4VGKVW3.js";import"./chunk-T7F6LPPO.js";import"./chunk-LBZ7IPYB.js";import"./chunk-2HSIC3U4.js";import"./chunk-2P3ENPCX.js";import"./chunk-N7LRZ4ES.js";import"./chunk-CMEDQPFZ.js";import"./chunk-NVHBDLTB.js";import"./chunk-B6QP2DH7.js";import"./chunk-XC3WK55F.js";export{r as Experiments,o as useExperiments};

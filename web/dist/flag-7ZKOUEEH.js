@@ -1,1 +1,0 @@
-import{Fb as o}from"./chunk-B6QP2DH7.js";import"./chunk-XC3WK55F.js";export{o as Flag};

@@ -1,0 +1,1 @@
+import{Fb as o}from"./chunk-BSDGZTBA.js";import"./chunk-RLEMN4JP.js";export{o as Flag};

@@ -1,1 +1,0 @@
-import{a as o,b as r}from"./chunk-OABX5EP6.js";import"./chunk-6SHCXNSL.js";import"./chunk-N7LRZ4ES.js";import"./chunk-W2JLSD7D.js";import"./chunk-26WARM5V.js";import"./chunk-CMEDQPFZ.js";import"./chunk-NVHBDLTB.js";import"./chunk-B6QP2DH7.js";import"./chunk-XC3WK55F.js";export{r as ReviewActions,o as confirmCancel};

@@ -1,1 +1,0 @@
-import{a as o,b as r,c as m}from"./chunk-W2JLSD7D.js";import"./chunk-26WARM5V.js";import"./chunk-CMEDQPFZ.js";import"./chunk-NVHBDLTB.js";import"./chunk-B6QP2DH7.js";import"./chunk-XC3WK55F.js";export{o as editActions,r as editAlternative,m as unblockActions};

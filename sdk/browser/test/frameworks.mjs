@@ -28,7 +28,8 @@ export async function bundlePages() {
     define: { "process.env.NODE_ENV": '"production"' },
     tsconfigRaw: { compilerOptions: { experimentalDecorators: true } },
   };
-  const react18 = { alias: { react: "react-18", "react-dom": "react-dom-18" } };
+  // React Router 8 needs React 19.
+  const react18 = { alias: { react: "react-18", "react-dom": "react-dom-18", "react-router": "react-router-7" } };
   const pages = [
     ["plain", "plain.js"],
     ["react", "react.jsx"],

@@ -45,7 +45,7 @@ func sdkDrivers() map[string]sdkDriver {
 			[][]string{{"python3", "-m", "venv", ".venv"}, {python, "-m", "pip", "install", "--quiet", "-r", "requirements.txt"}},
 			[]string{python, "ask.py"},
 		},
-		"java": {[]string{"java", "javac", "mvn"}, [][]string{{"mvn", "--quiet", "--batch-mode", "dependency:copy-dependencies"}},
+		"java": {[]string{"java", "javac", "mvn"}, [][]string{{"mvn", "-q", "-B", "validate", "dependency:copy-dependencies"}},
 			[]string{"java", "-cp", filepath.Join("lib", "*"), "Ask.java"}},
 	}
 }

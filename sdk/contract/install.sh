@@ -101,11 +101,11 @@ java)
 		</project>
 	POM
 	MAVEN_OPTS="-XX:TieredStopAtLevel=1 -XX:+UseSerialGC ${MAVEN_OPTS:-}" mvn -q -B -Dhoist.version="$("$root/tools/version.sh" maven)" \
-		org.apache.maven.plugins:maven-dependency-plugin:3.8.1:copy-dependencies -DoutputDirectory=lib
+		org.apache.maven.plugins:maven-dependency-plugin:3.11.0:copy-dependencies -DoutputDirectory=lib
 	jars=(lib/*)
 	[ ${#jars[@]} = 1 ] || { echo "expected one jar without dependencies, found: ${jars[*]}" >&2; exit 1; }
 	MAVEN_OPTS="-XX:TieredStopAtLevel=1 -XX:+UseSerialGC ${MAVEN_OPTS:-}" mvn -q -B -f "$root/sdk/java/pom.xml" \
-		org.apache.maven.plugins:maven-dependency-plugin:3.8.1:copy-dependencies -DoutputDirectory="$PWD/lib" \
+		org.apache.maven.plugins:maven-dependency-plugin:3.11.0:copy-dependencies -DoutputDirectory="$PWD/lib" \
 		-DincludeGroupIds=dev.openfeature,org.slf4j
 	mkdir -p classes/com/github/hoistflags
 	cp -R "$root/sdk/java/target/test-classes/com/github/hoistflags/contract" classes/com/github/hoistflags

@@ -106,6 +106,9 @@ for (const mode of modes) {
     };
     await addKeyRule(page);
     await typeInto(page.getByLabel("Add to Values"), "acme");
+    if (mode.label("Save") !== "Save") {
+      await button(page, "Release only to these users").click();
+    }
     await button(page, "Turn it on too").click();
     await page.getByRole("switch", { name: "Targeting", checked: true }).waitFor();
     await submit(page, mode.label("Save"), /acme.* on instead of off/);

@@ -31,7 +31,7 @@ before(async () => {
     flags: [
       onePageCheckout,
       flag("payments-api-v2", { default: { variant: "on" } }),
-      flag("pilot", { enabled: false, default: { variant: "on" } }),
+      ...["pilot", "launch"].map((key) => flag(key, { enabled: false, default: { variant: "on" } })),
       flag("buried", { rules: [rule("blocked", "country", "XX", "off"), rule("targets-on", "targetingKey", "acme", "on")] }),
       flag("switched", { rules: [rule("pro", "plan", "pro", "on"), rule("team", "plan", "team", "on")] }),
       ...["released", "failed", "mistaken", "dated"].map((key) => flag(key)),
@@ -90,6 +90,24 @@ test("pilot: the first target of an unreleased flag reaches only that customer, 
   await page.getByText("Saved: pilot").waitFor();
   assert.deepEqual(await served("pilot", [{ targetingKey: "acme" }, {}]), ["on", "off"]);
   await page.locator("main:focus-within").waitFor();
+});
+
+test("pilot: the first target empties no planned launch unless its author chooses that", async (t) => {
+  await hoist.call("FlagService/SetEnabled", {
+    environment: "dev",
+    key: "launch",
+    enabled: true,
+    write: { startAt: "2099-03-01T06:00:00Z" },
+  });
+  const page = await open(t, "flag=launch");
+  await button(page, "Add targets").click();
+  await typeInto(page.getByLabel("Add to Targets of on"), "acme");
+  await page.getByText("Choose what all other users get").waitFor();
+  await assertAccessible(page);
+  await button(page, "keep “on” as the default").click();
+  await save(page, "launch");
+  const { state } = await hoist.call("FlagService/Get", { environment: "dev", key: "launch" });
+  assert.deepEqual([state.flag.default.variant, state.flag.rules.length], ["on", 1]);
 });
 
 test("targets: are found after a rule, and can be moved before it", async (t) => {

@@ -1,7 +1,8 @@
 // Explains why a draft would reach no users, and offers the edit that is missing.
 import type { FlagJson, FlagStateJson } from "../api/hoist/v1/flag_pb";
 import { screen } from "../shared/address";
-import { type Draft, same } from "./draft";
+import { type Draft, keepDraft, same } from "./draft";
+import { awaitsDefaultChoice } from "./draft-save";
 import { editorOf } from "./flag-editor";
 import { Fact, Variant } from "../parts/basics";
 import { isFeature, shares } from "../shared/served";
@@ -31,6 +32,16 @@ export function ReachNotice({ env, state, draft }: { env: string; state: FlagSta
   const editsRules = !(same(flag.rules, before.rules) && same(flag.default, before.default));
   if (flag.kind === "config" || !(turnsOn || editsRules)) {
     return null;
+  }
+  if (awaitsDefaultChoice(env, draft)) {
+    const confirm = () => keepDraft(env, flag.key ?? "", { ...draft, hasChosenDefault: true });
+    return (
+      <Fact icon="warn">
+        The first rule or target has set the default to <Variant name={flag.off} />, so a launch would reach no other users.{" "}
+        <Remedy label="Release only to these users" apply={confirm} />, or{" "}
+        <Remedy label={`keep “${before.default?.variant ?? ""}” as the default`} apply={() => change({ default: before.default })} />.
+      </Fact>
+    );
   }
   if (!targetingOn) {
     return (

@@ -11,12 +11,14 @@ import { definitionOf, endError, needsSchedules, planSchedules } from "./draft-s
 import { describeProblems, rejectMistakes } from "./mistakes";
 import { errorText, toast } from "../parts/dialog";
 import { startOf, whenError } from "../parts/when-field";
+import { needsDefaultChoice } from "./pilot";
 import { describeRecurrence, isReturn } from "./planned";
+import { withControls } from "../shared/schedule-controls";
 import { requireUnchanged } from "../shared/shown";
 import { shownFlags } from "../shared/shown-objects";
-import { activeSchedulesOf, cacheFlag, currentEnv, flags, refresh, schedulesOf } from "../server/store";
+import { activeSchedulesOf, cacheFlag, currentEnv, flags, refresh, reviews, schedulesOf } from "../server/store";
 import { flagTitle } from "./titles";
-import { dryRun, type Proposal, reportWriteAt, showProposal, write, writeAt, type Written } from "../server/write";
+import { dryRun, isProtected, type Proposal, reportWriteAt, showProposal, write, writeAt, type Written } from "../server/write";
 
 /** onlySwitches reports whether a draft is saved with SetEnabled. Unlike a put, that ends a schedule which holds the switch. */
 const onlySwitches = (draft: Draft): boolean =>
@@ -24,10 +26,21 @@ const onlySwitches = (draft: Draft): boolean =>
   !draft.request &&
   diffDefinitions("flag", { ...draft.base.flag, enabled: draft.switched }, finalizeDraft(draft)).length === 0;
 
+/** awaitsDefaultChoice is needsDefaultChoice with the policy and the plans of an environment. */
+export function awaitsDefaultChoice(env: string, draft: Draft): boolean {
+  const { key = "" } = draft.flag;
+  const hasRequest = reviews.value.some((c) => c.environment === env && c.writtenFlags?.includes(key));
+  const hasPlans = hasRequest || Boolean(draft.base.servesFrom) || schedulesOf(env, key).length > 0;
+  return needsDefaultChoice(draft, { needsApproval: isProtected(env), hasPlans });
+}
+
 /** timingProblem returns why a draft cannot take effect at the time that it names, or "". */
 export function timingProblem(env: string, draft: Draft): string {
   if (activeSchedulesOf(env, draft.flag.key).some((s) => draft.replaces?.includes(s.id ?? "") && !isReturn(s))) {
     return "The planned change has begun, and this edit would interrupt it. Discard the draft, and use the timeline.";
+  }
+  if (awaitsDefaultChoice(env, draft)) {
+    return "Choose what all other users get when targeting is on.";
   }
   if (whenError(draft.later) || needsSchedules(draft)) {
     return whenError(draft.later) || (planSchedules(draft).problem ?? "");
@@ -69,7 +82,7 @@ function writeEdit(environment: string, draft: Draft, given: WriteOptionsJson, p
 /** writeSchedules creates the schedules of a draft as one group, and deletes those that they replace, in one atomic write. */
 function writeSchedules(environment: string, draft: Draft, options: WriteOptionsJson, proposal: Proposal) {
   const group = crypto.getRandomValues(new Uint32Array(2)).join("-");
-  const planned = planSchedules(draft).schedules;
+  const planned = planSchedules(draft).schedules.map(withControls);
   const schedules = planned.map((s) => ({ ...s, environment, metadata: planned.length > 1 ? { ...s.metadata, group } : undefined }));
   const replaces = draft.replaces?.filter((id) => schedulesOf(environment, draft.flag.key).some((s) => s.id === id));
   return write("ScheduleService/Create", { schedules, replaces, write: options }, proposal);

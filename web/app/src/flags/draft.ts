@@ -51,6 +51,8 @@ export interface Draft extends Timing {
   request?: EditedRequest;
   /** The new position of the targeting switch. It can equal the saved definition, if a schedule holds the switch in the other position. */
   switched?: boolean;
+  /** The author has confirmed that the default serves the off variant. See pilot.ts. */
+  hasChosenDefault?: boolean;
   /** The IDs of the schedules that the draft replaces. */
   replaces?: string[];
   /** Describes the last concurrent edit that was merged into the draft. */

@@ -8,6 +8,7 @@ import { openDialog } from "../parts/dialog";
 import { shownSchedules } from "../shared/shown-objects";
 import { dryRun, isProtected, reportWrite, write } from "../server/write";
 import { weekAfter } from "./draft-timing";
+import { withControls } from "../shared/schedule-controls";
 import { WriteEffect } from "../parts/effect";
 import { endOf } from "../segments/segment-end-date";
 
@@ -22,7 +23,7 @@ export async function editScheduleEnd(environment: string, [first = {}]: Schedul
   const shown = shownSchedules(environment, schedules);
   const typed = signal(toLocalInput(end) || weekAfter(""));
   const request = () => ({
-    schedules: shown.value.map((s) => ({ ...s, end: endOf(typed.value) })),
+    schedules: shown.value.map((s) => ({ ...withControls(s), end: endOf(typed.value) })),
     replaces: schedules.map((s) => s.id ?? ""),
   });
   openDialog({

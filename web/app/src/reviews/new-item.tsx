@@ -7,6 +7,7 @@ import type { SegmentJson } from "../api/hoist/v1/segment_pb";
 import { proposalFor, requestOf } from "./change-draft";
 import { routeOf, scheduleOf } from "./change-forms";
 import { decodeRecord } from "../shared/diff";
+import { withControls } from "../shared/schedule-controls";
 import { withTitle } from "../flags/draft";
 import { Advanced } from "../parts/basics";
 import { errorText, openDialog } from "../parts/dialog";
@@ -91,7 +92,7 @@ function createItemForm(environment: string, item: ChangedItemJson): ItemForm {
   const [schedule, route] = [scheduleOf(item), routeOf(item)];
   if (schedule) {
     const { text, parse, render } = createJsonForm(
-      schedule,
+      withControls(schedule),
       schedule.cron && "The fields of cron are minute, hour, day, month and weekday.",
     );
     const build = () => ({ schedule: { ...parse(), environment } });

@@ -167,9 +167,7 @@ func TestHalt_ConflictsWithEarlierRequest(t *testing.T) {
 		n.mustApply(retirementCommand(0))
 		earlier := n.openAndApprove(friday, retirementCommand(1))
 		n.mustApply(stop)
-		if want == fsm.ChangeFailed {
-			n.resumeChange(earlier)
-		}
 		n.runDueChangeAt(friday, earlier, want)
+		require.Equal(t, "off", n.variantOfA())
 	}
 }

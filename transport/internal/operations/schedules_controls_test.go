@@ -63,3 +63,13 @@ func (tr *editTranscript) percentIn(country string) int {
 	}
 	return count / 10
 }
+
+func TestScheduleRequest_NamesTheInferredVariantInItsDiff(t *testing.T) {
+	t.Parallel()
+	f := newFixture(t)
+	f.putFlags(dev, flagServing(t, "pay", "off"))
+	out, err := f.Schedules.Create(t.Context(), f.request(f.admin, &writeOptions{ChangeTitle: "raise"}), dev,
+		&operations.ScheduleRequest{Flag: "pay", Action: "SET_PERCENTAGE", Percentage: new(60.0), Start: "2099-01-01T00:00:00Z"})
+	require.NoError(t, err)
+	require.Contains(t, f.changedItems(out.GetReceipt().GetChangeId())[0].String(), "serve on to 60%")
+}

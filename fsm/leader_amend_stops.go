@@ -71,6 +71,8 @@ func (d *draft) repeatSegmentRules(later *Environment, key string) error {
 // repeatFlag replaces the definition and the schedules of a flag. Either alone could serve more than both do together.
 func (d *draft) repeatFlag(later *Environment, key string) error {
 	put, t := later.putOf(model.ObjectFlag, key).(PutFlag), d.editOf(model.ObjectFlag, key)
+	// A definition that came from flag files is no drift, so the next apply can edit it as before the restore.
+	d.fromFiles = later.History(model.ObjectFlag, key)[0].Files
 	// It is recorded as a revert, so that a second restore keeps an undone value too.
 	if err := d.putFlag(Restore{Scope: put.Scope, Object: model.ObjectFlag, Key: key}, put.Flag); err != nil {
 		return err

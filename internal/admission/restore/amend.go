@@ -5,6 +5,7 @@ package restore
 
 import (
 	"cmp"
+	"context"
 	"fmt"
 	"iter"
 	"slices"
@@ -59,6 +60,10 @@ const maxReason = 500
 func Amend(earlier, current *fsm.State, cause Cause, o Options, now int64) (*fsm.State, error) {
 	var optional, required []fsm.Command
 	if o.KeepMitigations {
+		var err error
+		if current, err = withAllHolds(current); err != nil {
+			return nil, err
+		}
 		optional = keptMitigations(earlier, current, now)
 		if !o.Freeze { // the freeze holds that work
 			optional = append(overdueLaunches(earlier, current, now), optional...)
@@ -77,6 +82,17 @@ func Amend(earlier, current *fsm.State, cause Cause, o Options, now int64) (*fsm
 	}
 	amended, _, err := run(earlier, current, cause, optional, required, now)
 	return amended, err
+}
+
+// withAllHolds returns a state with the holds of its latest stops, which the leader may not have stored yet.
+func withAllHolds(s *fsm.State) (_ *fsm.State, err error) {
+	for env := range environments(s) {
+		scope := model.Scope{Tenant: env.Tenant(), Environment: env.Key()}
+		if s, err = s.AfterHolds(context.Background(), scope); err != nil {
+			return nil, fmt.Errorf("cannot find the held plans of %s/%s: %w", scope.Tenant, scope.Environment, err)
+		}
+	}
+	return s, nil
 }
 
 // freeze returns the command that freezes the cluster for the cause.

@@ -108,6 +108,9 @@ func (tr *editTranscript) perform(verb string, n []int) error {
 		tr.backup = tr.state()
 	case "restore", "restore-without-cuts":
 		tr.restore(restore.Options{KeepMitigations: true, DiscardCuts: verb != "restore"})
+	case "kill-and-restore": // before the controller has stored the holds
+		tr.apply(fsm.Kill{Scope: dev, Key: "pay"})
+		tr.restore(restore.Options{KeepMitigations: true})
 	case "abort":
 		tr.abortPay()
 	case "cancel":

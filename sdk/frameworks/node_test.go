@@ -40,7 +40,7 @@ func TestNode_CountsRequests(t *testing.T) {
 		"exception":      {status: 200, kind: failed},
 		"caller-timeout": nodeCases["caller-timeout"],
 		"server-timeout": nodeCases["server-timeout"],
-	}, "plugins: [{ requestDidStart: async () => ({ didEncounterErrors: async () => flags.failRequest() }) }]")
+	}, "plugins: [{ requestDidStart: async () => ({ didEncounterErrors }) }]", guideBlock(t, "node", "function didEncounterErrors"))
 	apollo.call = callGraphQL
 
 	logging := newRow("logging", loggingCases.with(cases{

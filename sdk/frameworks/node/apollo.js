@@ -9,10 +9,14 @@ async function run(_, { name }, { res }) {
   return on;
 }
 
+async function didEncounterErrors({ request }) {
+  if (!request.http?.signal?.aborted) flags.failRequest();
+}
+
 const server = new ApolloServer({
   typeDefs: 'type Query { run(name: String!): Boolean }',
   resolvers: { Query: { run } },
-  plugins: [{ requestDidStart: async () => ({ didEncounterErrors: async () => flags.failRequest() }) }],
+  plugins: [{ requestDidStart: async () => ({ didEncounterErrors }) }],
 });
 server.addPlugin({ serverWillStart: async () => ({ serverWillStop: () => flags.close() }) }); // Apollo handles the signals
 await startStandaloneServer(server, { listen: address, context: async ({ res }) => ({ res }) });

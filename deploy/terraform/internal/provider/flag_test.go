@@ -134,7 +134,7 @@ func TestFlag_KeepsLiveAndCompletedRollouts(t *testing.T) {
 	require.Empty(t, w.plan().changes)
 
 	w.replaceInConfig(`"first"`, `"second"`, `jsonencode("red")`, `jsonencode("blue")`)
-	require.Contains(t, w.requireApplyFails().errors["hoist_flag.color"], "rollout/"+color+" controls its default")
+	require.Contains(t, w.requireApplyFails().errors["hoist_flag.color"], "rollout "+color+" controls its default")
 	require.Regexp(t, `"second".*rollout/`+limit, w.flagJSON("limit"))
 
 	// The rollouts complete between the plan and the apply. Only the change that would overwrite a result fails.

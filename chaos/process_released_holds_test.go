@@ -61,7 +61,8 @@ func TestReleases_UpgradeKeepsPlansHeld(t *testing.T) {
 	}
 	require.Equal(t, fsm.OldestLiveVersion, stateVersionOf(t, c.Processes, "n1"))
 	finalizeUpgrade(t, c.Processes, "n1")
-	require.Eventually(t, func() bool { return stateVersionOf(t, c.Processes, "n1") == fsm.StateVersion }, time.Minute, 100*time.Millisecond)
+	isActive := func() bool { return stateVersionOf(t, c.Processes, "n1") == fsm.StateVersion }
+	require.Eventually(t, isActive, time.Minute, 100*time.Millisecond)
 	requireUnchanged("finalized")
 
 	c.run("flag", "schedule", "resume", held["banner"])

@@ -273,7 +273,7 @@ resource "hoist_flag" "pay" {
 	require.Empty(t, w.plan().changes)
 	w.runCLI("flag", "target", "pay", "on", "mallory", "--remove")
 	w.replaceInConfig(`"first"`, `"second"`, `"ann", `, `"ann", "carol", `, `attribute = "staff"`, `attribute = "employee"`)
-	require.Contains(t, w.requireApplyFails().errors["hoist_flag.pay"], `it would serve "on"`, "the configuration excludes blocked employees")
+	require.Contains(t, w.requireApplyFails().errors["hoist_flag.pay"], `it would serve "on"`, "blocked employees would gain it")
 	w.replaceInConfig(`{ id = "blocked"`, `# { id = "blocked"`)
 	w.apply()
 	stored := w.flagJSON("pay")

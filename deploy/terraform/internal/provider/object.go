@@ -72,7 +72,7 @@ type memo struct {
 
 	// The other fields concern only flags and segments.
 
-	// AppliedRevision is the revision of the object at the last apply or at the import. The configuration's author has not seen later writes.
+	// AppliedRevision is the revision of the object at the last apply or import. The configuration's author has not seen later writes.
 	AppliedRevision uint64 `json:"appliedRevision,omitzero"`
 	// Digest identifies the stored definition at the last refresh. It is empty after a write.
 	Digest string `json:"digest,omitzero"`

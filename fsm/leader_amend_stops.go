@@ -9,9 +9,6 @@ import (
 
 // This file builds the commands with which an [Amendment] repeats the cuts and the holds of a later state. They are for [State.Amend] only.
 
-// IsRevert reports whether an undo or a guard has written the version of a flag.
-func (v Version) IsRevert() bool { return v.Verb == verbRestoreFlag || v.Verb == auditGuardRevert }
-
 // RepeatItem returns the command that gives a flag the definition and the schedules that it has in e, or a segment its rules. It also
 // creates the items that those need. The item must exist in both states.
 func (e *Environment) RepeatItem(kind model.ObjectKind, key string) Command {

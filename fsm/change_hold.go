@@ -95,7 +95,7 @@ func (d *draft) newChangeHold(c *Change, stop uint64, reason string) *model.Plan
 // heldError rejects the apply of a held request.
 func (ct *changeTransition) heldError() error {
 	err := ct.newError(model.KindState, "it is held, because %s", ct.change.Hold.Reason)
-	err.Command, err.Purpose = "hoist flag schedule resume "+ct.change.ID+" -e "+ct.draft.env.key, "once the feature may reach more users"
+	err.Command, err.Purpose = "hoist flag schedule resume "+ct.change.ID, "once the feature may reach more users"
 	if ct.draft.env.protected() {
 		err.Command += " --change TITLE"
 	}

@@ -216,7 +216,8 @@ function ReviewDetails({ change, promotion, reload }: { change: ChangeJson; prom
     setAcknowledged(true);
   };
   const items = change.items ?? [];
-  const keys = [...new Set(items.filter((item) => item.kind !== "environment").map((item) => flagOf(item) || item.key || ""))];
+  const nameOf = (item: ChangedItemJson) => (item.kind === "change" ? "a held request" : flagOf(item) || item.key || "");
+  const keys = [...new Set(items.filter((item) => item.kind !== "environment").map(nameOf))];
   const open = allows(change, "cancel");
   const verb =
     change.kind === "review"

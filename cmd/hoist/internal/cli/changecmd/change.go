@@ -265,7 +265,7 @@ func showChangeRequest(a *command.App, c *hoistv1.Change) {
 	if cause := resetCauseText(c.GetEvents()); cause != "" {
 		a.Print("approvals %s\n", cause)
 	}
-	showHold(a, c.GetId(), c.GetHold())
+	showHold(a, c)
 	showStartTime(a, c)
 	if id := c.GetRevertedPromotionId(); id != "" {
 		a.Print("rolls back promotion %s\n", id)
@@ -342,18 +342,25 @@ func commentLines(label string, events []*hoistv1.ChangeEvent) (lines []string) 
 }
 
 // showHold prints why a request or promotion is held, if it is.
-func showHold(a *command.App, id string, hold *hoistv1.Hold) {
-	if hold != nil {
-		a.Print("%s\n", holdText(id, hold))
+func showHold(a *command.App, m reviewMessage) {
+	if m.GetHold() != nil {
+		a.Print("%s\n", holdText(m))
 	}
 }
 
-// holdText returns "" for nil.
-func holdText(id string, hold *hoistv1.Hold) string {
-	if hold == nil {
+// holdText returns "" if the request is not held.
+func holdText(m reviewMessage) string {
+	if m.GetHold() == nil {
 		return ""
 	}
-	return fmt.Sprintf("held, because %s; to resume it: hoist flag schedule resume %s", hold.GetReason(), id)
+	var environment string
+	switch m := m.(type) {
+	case *hoistv1.Change:
+		environment = m.GetEnvironment()
+	case *hoistv1.Promotion:
+		environment = m.GetTargetEnvironment()
+	}
+	return fmt.Sprintf("held, because %s; to resume it: hoist flag schedule resume %s -e %s", m.GetHold().GetReason(), m.GetId(), environment)
 }
 
 func isComment(e *hoistv1.ChangeEvent) bool { return e.GetMove() == string(fsm.ChangeActionComment) }
@@ -496,7 +503,7 @@ func transitionChange(
 	c := response.GetChange()
 	showMissingTeams(a, c.GetMissingTeams())
 	showMissingOperator(a, c)
-	showHold(a, c.GetId(), c.GetHold())
+	showHold(a, c)
 	if c.GetStartAt() != nil || c.GetAutoApply() {
 		showStartTime(a, c)
 	}

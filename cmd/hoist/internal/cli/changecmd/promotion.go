@@ -378,7 +378,7 @@ func showPromotion(a *command.App, p *hoistv1.Promotion) {
 	showChangeGuard(a, p.GetGuard())
 	showBlockers(a, p.GetBlockers())
 	showNotice(a, p.GetNotice())
-	showHold(a, p.GetId(), p.GetHold())
+	showHold(a, p)
 	if p.GetCause() != "" {
 		a.Print("cause: %s\n", p.GetCause())
 	}

@@ -19,7 +19,6 @@ type reviewMessage interface {
 	proto.Message
 	timedRequest
 	GetId() string
-	GetHold() *hoistv1.Hold
 	GetExecutedRevision() uint64
 	GetNotes() string
 	GetCause() string
@@ -160,7 +159,7 @@ func approvalLines(m reviewMessage) []string {
 	if teams := m.GetMissingTeams(); len(teams) > 0 {
 		lines = append(lines, "Teams that must still approve: "+strings.Join(teams, ", "))
 	}
-	return append(lines, resetCauseText(m.GetEvents()), holdText(m.GetId(), m.GetHold()))
+	return append(lines, resetCauseText(m.GetEvents()), holdText(m))
 }
 
 // addImpact adds a preview, which may be nil.

@@ -4,7 +4,10 @@ import json
 import sys
 
 from flag_engine.engine import get_evaluation_result
-from flagsmith.mappers import map_environment_document_to_context, map_environment_document_to_identity_overrides_segments
+from flagsmith.mappers import (
+    map_environment_document_to_context,
+    map_environment_document_to_identity_overrides_segments,
+)
 
 question = json.load(sys.stdin)
 environment = map_environment_document_to_context(question["document"])

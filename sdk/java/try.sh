@@ -27,7 +27,7 @@ await() {
 
 hoist() { HOME=$work HOIST_TOKEN=$admin "$HOIST_BINARY" "$@"; }
 
-cp -r "$root/examples/spring-service" service
+cp -R "$root/examples/spring-service" service
 rm -rf service/target
 MAVEN_OPTS="${quick[*]} ${MAVEN_OPTS:-}" mvn -q -B -f service -Dhoist.version="$("$root/tools/version.sh" maven)" \
 	compile jar:jar spring-boot:repackage >maven.log 2>&1 &

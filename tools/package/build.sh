@@ -47,7 +47,7 @@ for sdk in ${SDKS-$available}; do
 	fi
 done
 
-cp -r deploy/helm/hoist "$stage/chart/hoist"
+cp -R deploy/helm/hoist "$stage/chart/hoist"
 sed -i "/^#/d; s/^version: .*/version: $semver/; s/^appVersion: .*/appVersion: \"$VERSION\"/" "$stage/chart/hoist/Chart.yaml"
 sed -i "s|^  repository: hoist |  repository: $image |" "$stage/chart/hoist/values.yaml"
 grep -qF "  repository: $image " "$stage/chart/hoist/values.yaml" || { echo "image.repository not found in the chart's values.yaml" >&2; exit 1; }
@@ -66,7 +66,7 @@ for platform in $platforms; do
 	name=hoist_${VERSION}_${os}_$arch suffix=''
 	[ "$os" = windows ] && suffix=.exe
 	echo "$name"
-	cp -r "$stage/common" "$stage/$name"
+	cp -R "$stage/common" "$stage/$name"
 	tools/package/licenses.sh "$os" "$arch" >"$stage/$name/THIRD-PARTY-LICENSES"
 	binary=$stage/$name/hoist$suffix
 	GOOS=$os GOARCH=$arch go build -ldflags "-s -w -X main.version=$VERSION -X main.commit=$COMMIT" -o "$binary" ./cmd/hoist

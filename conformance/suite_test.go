@@ -126,13 +126,20 @@ func isExcludedByName(scenario string, tags []string) bool {
 	return slices.ContainsFunc(exclusions(), func(e exclusion) bool { return e.scenario == scenario && e.matchesTags(tags) })
 }
 
-// exclusionTagFilter returns the exclusions in godog's syntax, where && joins terms and a comma means "or".
+// exclusionTagFilter returns the exclusions in godog's syntax, where commas separate alternatives whose terms && joins. A scenario runs if
+// it lacks one tag of every exclusion, so each choice of such tags is an alternative.
 func exclusionTagFilter() string {
-	var terms []string
+	alternatives := []string{""}
 	for _, e := range exclusions() {
-		terms = append(terms, "~"+strings.Join(e.tags, ",~"))
+		var longer []string
+		for _, alternative := range alternatives {
+			for _, tag := range e.tags {
+				longer = append(longer, strings.TrimPrefix(alternative+"&&~"+tag, "&&"))
+			}
+		}
+		alternatives = longer
 	}
-	return strings.Join(terms, " && ")
+	return strings.Join(alternatives, ",")
 }
 
 // newOFREPClient sets the stock provider under a name of its own, so that tests do not share one.

@@ -11,10 +11,10 @@ import (
 
 // This file holds and resumes change requests and promotions. See "Stops and holds" in DESIGN.md.
 
-const (
-	changeActionResume ChangeAction = "resume" // the event of ResumeChange
-	verbResumeChange                = "change.resume"
-)
+// changeActionResume is the event of ResumeChange.
+const changeActionResume ChangeAction = "resume"
+
+const verbResumeChange = "change.resume"
 
 // IsHeld reports whether a stop holds the request, and it has not been resumed.
 func (c *Change) IsHeld() bool { return c.Hold.AwaitsResume() }

@@ -11,8 +11,8 @@ import (
 
 // This file asks [exposure.Taken] what the edits in the history of a flag have taken away. Apply must never reach it.
 
-// isStop reports whether an edit of a flag takes a feature from some user. The cut of a disabled flag counts too, because it is served after
-// the next enable.
+// isStop reports whether an edit of a flag takes a feature from some user. The cut of a disabled flag counts too, because it is served
+// after the next enable.
 func (h itemHistory) isStop(before, after []byte) bool {
 	was, is, ok := h.decodeEdit(before, after)
 	if !ok {
@@ -86,7 +86,11 @@ func (iso isolatedFlag) Flag(key string) *evaluator.Flag {
 	other := it.Flag()
 	other.Enabled, other.Prerequisites, other.Rules, other.Default = true, nil, nil, &evaluator.Serve{}
 	for _, v := range other.Variants { // an attribute that no other rule tests selects the variant
-		selects := evaluator.Clause{Attribute: "variant of " + key, Operator: evaluator.OpIn, Values: []evaluator.Value{evaluator.String(v.Key)}}
+		selects := evaluator.Clause{
+			Attribute: "variant of " + key,
+			Operator:  evaluator.OpIn,
+			Values:    []evaluator.Value{evaluator.String(v.Key)},
+		}
 		other.Rules = append(other.Rules, evaluator.Rule{ID: v.Key, If: []evaluator.Clause{selects}, Then: evaluator.Serve{Variant: v.Key}})
 	}
 	return other

@@ -112,8 +112,15 @@ func (tr transcript) command(verb string, n []int) fsm.Command {
 	case "set-parent":
 		return tr.edit("parent", func(f *evaluator.Flag) { f.Default = serveOnTo(n[0]) })
 	case "once-parent":
-		return fsm.PutSchedule{Scope: dev,
-			Schedule: &model.Schedule{Flag: "parent", Action: model.ActionPercentage, Weight: 1000 * n[0], Start: model.Instant(tr.at(n[1]))}}
+		return fsm.PutSchedule{
+			Scope: dev,
+			Schedule: &model.Schedule{
+				Flag:   "parent",
+				Action: model.ActionPercentage,
+				Weight: 1000 * n[0],
+				Start:  model.Instant(tr.at(n[1])),
+			},
+		}
 	case "allow-list", "block-list": // a rule for the segment wave, whose members are the first users
 		serve := map[string]string{"allow-list": "on", "block-list": "off"}[verb]
 		return fsm.Batch{Scope: dev, Commands: []fsm.Command{
@@ -128,7 +135,12 @@ func (tr transcript) command(verb string, n []int) fsm.Command {
 	case "request-remove":
 		return tr.request(n[2], fsm.EditMembers{Scope: dev, Key: "wave", Remove: firstUsers(n[0], n[1])})
 	case "postpone":
-		return fsm.TransitionChange{Scope: dev, ID: tr.devEnvironment().OpenChanges()[0].ID, Action: fsm.ChangeActionSchedule, At: tr.at(n[0])}
+		return fsm.TransitionChange{
+			Scope:  dev,
+			ID:     tr.devEnvironment().OpenChanges()[0].ID,
+			Action: fsm.ChangeActionSchedule,
+			At:     tr.at(n[0]),
+		}
 	case "edit-request":
 		return fsm.EditChange{Scope: dev, ID: tr.devEnvironment().OpenChanges()[0].ID, Commands: []fsm.Command{tr.setDefault(n[0])}}
 	case "once", "permanent":

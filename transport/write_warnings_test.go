@@ -224,7 +224,10 @@ func TestRemoval_OfAFlagInUseNeedsConfirmationOnEveryPath(t *testing.T) {
 			Write: &hoistv1.WriteOptions{StartAt: startAt, Confirmed: o.GetConfirmed()},
 		})
 		if err == nil && startAt == "" {
-			_, err = promotions.Move(t.Context(), &hoistv1.MovePromotionRequest{Id: created.GetPromotion().GetId(), Move: "execute", Write: o})
+			_, err = promotions.Move(
+				t.Context(),
+				&hoistv1.MovePromotionRequest{Id: created.GetPromotion().GetId(), Move: "execute", Write: o},
+			)
 		}
 		return err
 	}

@@ -147,6 +147,6 @@ func newBaseline(body []byte) http.Handler {
 			return
 		}
 		w.Header()["Content-Type"] = []string{"application/json"}
-		w.Write(body) //nolint:errcheck // the client has disconnected
+		w.Write(body) // it fails only if the client has disconnected
 	})
 }

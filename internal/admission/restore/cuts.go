@@ -85,7 +85,9 @@ func (f cutFinder) isAmended(it item) bool {
 }
 
 // newestRestoredVersion returns the last version of a restored item. The preview of a restore may lack the earlier versions.
-func (f cutFinder) newestRestoredVersion(it item) fsm.Version { return f.restored.History(it.kind, it.key)[0] }
+func (f cutFinder) newestRestoredVersion(it item) fsm.Version {
+	return f.restored.History(it.kind, it.key)[0]
+}
 
 func recordOf(env *fsm.Environment, it item) (*fsm.FlagRecord, bool) {
 	if it.kind == model.ObjectSegment {

@@ -11,7 +11,9 @@ import (
 	"github.com/hoistflags/hoist/transport/apierror"
 )
 
-func autoApplied(title string) *writeOptions { return &writeOptions{ChangeTitle: title, AutoApply: true} }
+func autoApplied(title string) *writeOptions {
+	return &writeOptions{ChangeTitle: title, AutoApply: true}
+}
 
 func TestAutoApply_AppliesOnceWithTheLastApproval(t *testing.T) {
 	t.Parallel()

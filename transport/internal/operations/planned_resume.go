@@ -106,7 +106,11 @@ func (s Schedules) renewRequest(
 			return nil, err
 		}
 	}
-	options := &hoistv1.WriteOptions{Comment: req.Options.GetComment(), Confirmed: req.Options.GetConfirmed(), DryRun: req.Options.GetDryRun()}
+	options := &hoistv1.WriteOptions{
+		Comment:   req.Options.GetComment(),
+		Confirmed: req.Options.GetConfirmed(),
+		DryRun:    req.Options.GetDryRun(),
+	}
 	if req.Options.GetRequestId() != "" {
 		options.RequestId = partID(req.Options.GetRequestId(), 0)
 	}

@@ -78,7 +78,12 @@ func (tr *editTranscript) perform(verb string, n []int) error {
 	case "request":
 		return tr.set(n[0], &writeOptions{ChangeTitle: "edit"})
 	case "apply":
-		_, err := tr.Changes.Transition(ctx, req, operations.FindChange, fsm.TransitionChange{ID: tr.request, Action: fsm.ChangeActionApply})
+		_, err := tr.Changes.Transition(
+			ctx,
+			req,
+			operations.FindChange,
+			fsm.TransitionChange{ID: tr.request, Action: fsm.ChangeActionApply},
+		)
 		return err
 	case "put-disabled":
 		flag := tr.storedFlag(dev, "pay")

@@ -45,8 +45,8 @@ func isServed(env *fsm.Environment, key string) bool {
 	return exists && !f.Archived()
 }
 
-// tryWrite returns the environment as a command leaves it, at once or at its start time. It returns nil if the command cannot remove a flag,
-// or if it fails, which the write then reports. built and shaped are those of checkConfirmed.
+// tryWrite returns the environment as a command leaves it, at once or at its start time. It returns nil if the command cannot remove a
+// flag, or if it fails, which the write then reports. built and shaped are those of checkConfirmed.
 func (wr *writer) tryWrite(
 	ctx context.Context, w *checkedWrite, env *fsm.Environment, p fsm.Proposal, built, shaped fsm.Command,
 ) *fsm.Environment {

@@ -192,7 +192,11 @@ func TestClusterRestore_ListsAndKeepsCuts(t *testing.T) {
 	}
 
 	preview := runForOutput(t, "cluster", "restore", path, "--dry-run")
-	require.Regexp(t, `cuts are kept; --discard-cuts .*:\n  flag cut .*\n  flag limit .*\n  flag moved .*\n  flag ruled .*\n\S`, preview+".")
+	require.Regexp(
+		t,
+		`cuts are kept; --discard-cuts .*:\n  flag cut .*\n  flag limit .*\n  flag moved .*\n  flag ruled .*\n\S`,
+		preview+".",
+	)
 	require.NotContains(t, preview, "cuts end")
 	mustRun(t, "cluster", "restore", path, "--yes")
 	mustRun(t, "cluster", "restore", path, "--yes") // it must keep what the first has kept

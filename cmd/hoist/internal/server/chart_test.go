@@ -14,7 +14,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 	"go.yaml.in/yaml/v4"
-	"k8s.io/apimachinery/pkg/util/validation"
+	"k8s.io/apimachinery/pkg/api/validate/content"
 
 	"github.com/hoistflags/hoist/cmd/hoist/internal/hoisttest"
 )
@@ -110,7 +110,7 @@ func TestChart_LabelsAreValidForAnyImageReference(t *testing.T) {
 		pod := renderPod(t, "no", "{image: "+values+"}")
 		require.Equal(t, image, pod.Spec.Containers[0].Image)
 		for name, value := range pod.Metadata.Labels {
-			require.Empty(t, validation.IsValidLabelValue(value.(string)), name)
+			require.Empty(t, content.IsLabelValue(value.(string)), name)
 		}
 	}
 }

@@ -149,7 +149,8 @@ func (s *story) setPercent(path, flag string, percent int) bool {
 }
 
 func (s *story) raise(flag string) {
-	path, percent := pickOne(s.random, direct, requested, autoApplied, committed, committed, planned, planned, lateReview), pickOne(s.random, 50, 75, 99)
+	path := pickOne(s.random, direct, requested, autoApplied, committed, committed, planned, planned, lateReview)
+	percent := pickOne(s.random, 50, 75, 99)
 	if path == committed && percent <= s.files[flag] {
 		return
 	}
@@ -244,7 +245,8 @@ func (s *story) scheduleSearch() {
 	args := []string{"flag", "schedule", "create", search, "--value", "new", "--percentage", percent, "--at", start.Format(time.RFC3339)}
 	if s.random.IntN(2) == 0 {
 		end := start.Add(3 * time.Minute)
-		args, s.windowEnd = append(args, "--until", end.Format(time.RFC3339)), slices.MaxFunc([]time.Time{end, s.windowEnd}, time.Time.Compare)
+		args = append(args, "--until", end.Format(time.RFC3339))
+		s.windowEnd = slices.MaxFunc([]time.Time{end, s.windowEnd}, time.Time.Compare)
 	}
 	s.step = "a schedule"
 	if !s.deliver(pickOne(s.random, direct, autoApplied), args...) {

@@ -360,7 +360,12 @@ func holdText(m reviewMessage) string {
 	case *hoistv1.Promotion:
 		environment = m.GetTargetEnvironment()
 	}
-	return fmt.Sprintf("held, because %s; to resume it: hoist flag schedule resume %s -e %s", m.GetHold().GetReason(), m.GetId(), environment)
+	return fmt.Sprintf(
+		"held, because %s; to resume it: hoist flag schedule resume %s -e %s",
+		m.GetHold().GetReason(),
+		m.GetId(),
+		environment,
+	)
 }
 
 func isComment(e *hoistv1.ChangeEvent) bool { return e.GetMove() == string(fsm.ChangeActionComment) }

@@ -1,5 +1,5 @@
-// This file implements individual targets. They are stored as one rule per variant, as in the web UI (web/app/src/shared/flag-edits.ts), and are
-// recognized by their ID and their clause at any position.
+// This file implements individual targets. They are stored as one rule per variant, as in the web UI (web/app/src/shared/flag-edits.ts),
+// and are recognized by their ID and their clause at any position.
 
 package flagcmd
 

@@ -244,6 +244,45 @@ func TestMergeOutcome_ChecksARequestFromFilesWhenItIsApplied(t *testing.T) {
 	}
 }
 
+// An apply is undone, and the next commit takes the feature from some users.
+func TestMergeFiles_KeepsARevertUntilTheFilesGiveNothingNew(t *testing.T) {
+	for name, c := range map[string]struct{ base, reverted, next, served string }{
+		"a cut after an enable":   {"f 100% disabled", "f 100%", "f 60%", "0 0 0"},
+		"a cut beside a new rule": {"f 50%", "f 50% staff:100%", "f 20% staff:100%", "50 50 50"},
+		"a disable after a raise": {"f 10%", "f 50%", "f 50% disabled", "0 0 0"},
+		"a smaller raise":         {"f 10%", "f 50%", "f 20%", "20 20 20"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			p := newEmptyPromoter(t, fsm.StateVersion)
+			p.applyFiles(c.base, drift.Options{})
+			revision := p.store.State().Index()
+			p.applyFiles(c.reverted, drift.Options{})
+			p.mustApply(fsm.Restore{Scope: staging, Object: model.ObjectFlag, Key: "f", Revision: revision})
+			p.applyFiles(c.next, drift.Options{})
+			require.Equal(t, c.served, p.servedByPlan())
+		})
+	}
+}
+
+func TestPromotion_DisablesAFlagThatARolloutControls(t *testing.T) {
+	for _, version := range []int{stateversion.PromotedDisables - 1, stateversion.PromotedDisables} {
+		p := newEmptyPromoter(t, version)
+		p.writeDirectly(dev, "f 10%")
+		p.promoteAll()
+		p.mustApply(fsm.StartRollout{Scope: staging, Plan: planForFlagF(t, `[{"setWeight":50},{"hold":{}}]`)})
+		p.writeDirectly(dev, "f 10% staff:100% disabled")
+		require.Contains(t, findingsOf(p.validate(promoteEverything())), "error exposure-active f")
+
+		p.writeDirectly(dev, "f 10% disabled")
+		if version < stateversion.PromotedDisables {
+			require.Contains(t, findingsOf(p.validate(promoteEverything())), "error exposure-active f")
+			continue
+		}
+		require.Empty(t, p.promoteAll())
+		require.Equal(t, "0 0 0", p.servedByPlan())
+	}
+}
+
 // Both environments start with base. The source gets an edit and then an override.
 func TestPromotion_CarriesOnlyRaisesThatItsSourceServes(t *testing.T) {
 	kill := func(key string) func(promoter) {

@@ -1,1 +1,1 @@
-import"./chunk-RLEMN4JP.js";
+import"./chunk-AJJR4KR3.js";

@@ -108,9 +108,7 @@ export async function write<P extends WriteProcedure>(
       return { ...(await send(fields.write?.startAt ? { scheduledTitle: changeTitle } : {})), proposed: false };
     } catch (e) {
       // Only the server knows whether a launch follows an approved plan, or whether an edit affects another team.
-      // Before cluster version 8, a start time is invalid without a title. Any other invalid write fails again below.
-      const needsRequest = fields.write?.startAt ? ["ENV_PROTECTED", "INVALID"] : ["ENV_PROTECTED"];
-      if (!(e instanceof ApiError && needsRequest.includes(e.code ?? ""))) {
+      if (!(e instanceof ApiError && e.code === "ENV_PROTECTED")) {
         throw e;
       }
     }

@@ -1,1 +1,0 @@
-import{b as o,c as r}from"./chunk-NXB53JBO.js";import"./chunk-P3NSDB3M.js";import"./chunk-B2TGSK5N.js";import"./chunk-SMWISLPX.js";import"./chunk-ZW3JQLZP.js";import"./chunk-JTWX72HF.js";import"./chunk-26PBMFPM.js";import"./chunk-C5GYE4P6.js";import"./chunk-NVHBDLTB.js";import"./chunk-BSDGZTBA.js";import"./chunk-RLEMN4JP.js";export{r as Experiments,o as useExperiments};

@@ -1,1 +1,0 @@
-import{t as o}from"./chunk-BSDGZTBA.js";import"./chunk-RLEMN4JP.js";export{o as removeFlags};

@@ -1,1 +1,0 @@
-import{a as o,b as r}from"./chunk-2Q3GL6YC.js";import"./chunk-TTDGERXL.js";import"./chunk-26PBMFPM.js";import"./chunk-SBSH7IZD.js";import"./chunk-FMYEV5RA.js";import"./chunk-C5GYE4P6.js";import"./chunk-NVHBDLTB.js";import"./chunk-BSDGZTBA.js";import"./chunk-RLEMN4JP.js";export{r as ReviewActions,o as confirmCancel};

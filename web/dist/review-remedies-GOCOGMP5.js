@@ -1,1 +1,0 @@
-import{a as o,b as r,c as m}from"./chunk-SBSH7IZD.js";import"./chunk-FMYEV5RA.js";import"./chunk-C5GYE4P6.js";import"./chunk-NVHBDLTB.js";import"./chunk-BSDGZTBA.js";import"./chunk-RLEMN4JP.js";export{o as editActions,r as editAlternative,m as unblockActions};

@@ -2,8 +2,6 @@ package fsm
 
 import (
 	"bytes"
-	"errors"
-	"fmt"
 	"sync"
 
 	"github.com/go-json-experiment/json"
@@ -37,7 +35,7 @@ func (p *promotionPlan) unpackItems(packed *verdict.PackedItems) (items []verdic
 	at := 0
 	for _, it := range list {
 		if at += it.Step; at < 0 || at >= len(p.steps) {
-			return nil, fmt.Errorf("step %d not found", at)
+			return nil, verdict.ErrOutdated
 		}
 		s := &p.steps[at]
 		definition, err := joinPieces(it.Pieces, s.tokens())
@@ -47,7 +45,7 @@ func (p *promotionPlan) unpackItems(packed *verdict.PackedItems) (items []verdic
 		items = append(items, verdict.Item{Node: nodeName(s.kind, s.key), Outcome: it.Outcome, Definition: definition, Keys: it.Keys})
 	}
 	if digestOf(mustEncode(items)).Hex() != packed.Hash {
-		return nil, errors.New("the items have another hash")
+		return nil, verdict.ErrOutdated
 	}
 	return items, nil
 }
@@ -57,7 +55,7 @@ func joinPieces(pieces []verdict.Piece, tokens map[verdict.Side][][]byte) (strin
 	for _, piece := range pieces {
 		side := tokens[piece.Side]
 		if piece.From < 0 || piece.From > piece.To || piece.To > len(side) {
-			return "", fmt.Errorf("tokens %d to %d not found", piece.From, piece.To)
+			return "", verdict.ErrOutdated
 		}
 		definition = append(append(definition, bytes.Join(side[piece.From:piece.To], nil)...), piece.Text...)
 	}

@@ -118,5 +118,5 @@ func ScheduleHold(x model.Override) *model.PlanHold {
 	if x.Progress.Hold != nil || !isHalted(x) {
 		return x.Progress.Hold
 	}
-	return &model.PlanHold{Stop: x.Revision, Reason: "a kill has stopped it"}
+	return &model.PlanHold{Stop: x.Revision, Reason: recordf("a kill has stopped it")}
 }

@@ -92,14 +92,31 @@ func (d *draft) newChangeHold(c *Change, stop uint64, reason string) *model.Plan
 	return h
 }
 
+// inheritHold holds a new request from flag files if the one that it supersedes is held. The files still have the held edit, so any
+// unrelated commit would otherwise end the hold.
+func (ct *changeTransition) inheritHold() error {
+	d, c := ct.draft, ct.change
+	if d.state.version < stateversion.LastingHolds {
+		return nil
+	}
+	for _, old := range d.env.OpenChanges() {
+		isSuperseded := c.Files && old.Files && old.Title == c.Title && model.SameApprover(old.Author, c.Author)
+		switch {
+		case !isSuperseded:
+		case c.reducesExposureUnder(d.state.version, d.env): // nothing may delay a stop
+			return nil
+		case !d.inFork && d.state.awaitsStopVerdict(d.before, old):
+			return pendingStopsError(ct.command)
+		case old.IsHeld():
+			c.Hold = d.newChangeHold(c, old.Hold.Stop, old.Hold.Reason)
+		}
+	}
+	return nil
+}
+
 // heldError rejects the apply of a held request.
 func (ct *changeTransition) heldError() error {
-	err := ct.newError(model.KindState, "it is held, because %s", ct.change.Hold.Reason)
-	err.Command, err.Purpose = "hoist flag schedule resume "+ct.change.ID, "once the feature may reach more users"
-	if ct.draft.env.protected() {
-		err.Command += " --change TITLE"
-	}
-	return err
+	return withResumeCommand(ct.draft.env, ct.change.ID, ct.newError(model.KindState, "it is held, because %s", ct.change.Hold.Reason))
 }
 
 // moveHoldToStartTime moves the reminders of a held request to the start time that an action has set.

@@ -205,14 +205,15 @@ func (c ResumeChange) diff(e *Environment, d *CommandDiff) {
 
 // describeResume tells an approver what the resume of the request permits.
 func (c *Change) describeResume() string {
-	name := fmt.Sprintf("request %q", c.Title)
+	name, noun := fmt.Sprintf("request %q", c.Title), "change"
 	if c.Kind == ChangePromotion {
-		name = "the promotion from " + c.Promotion.Source
+		name, noun = "the promotion from "+c.Promotion.Source, "promotion"
 	}
-	if c.StartTime() == 0 {
-		return name + " is resumed, so it can be applied"
+	permitted := "be applied"
+	if c.StartTime() != 0 {
+		permitted = "run from " + timeText(c.StartTime())
 	}
-	return name + " is resumed, so it can run from " + timeText(c.StartTime())
+	return fmt.Sprintf("%s is resumed, so it can %s; hoist %s get %s shows its effect", name, permitted, noun, c.ID)
 }
 
 func (sw SwitchSchedule) diff(_ *Environment, d *CommandDiff) {

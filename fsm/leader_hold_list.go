@@ -33,7 +33,7 @@ func (s *State) HeldPlans(e *Environment) (plans []HeldPlan) {
 	for _, c := range registryGetAll(&e.changes, e.changes.openIDs) {
 		if c.IsHeld() {
 			kind := ifElse(c.Kind == ChangePromotion, "promotion", "request")
-			plans = append(plans, HeldPlan{Kind: kind, ID: c.ID, Title: c.Title, Flags: s.FlagsWrittenBy(e, c), Hold: c.Hold})
+			plans = append(plans, HeldPlan{Kind: kind, ID: c.ID, Title: c.Title, Flags: s.FlagsOfPlan(e, c), Hold: c.Hold})
 		}
 	}
 	for _, r := range e.LiveRollouts() {
@@ -47,9 +47,19 @@ func (s *State) HeldPlans(e *Environment) (plans []HeldPlan) {
 	return plans
 }
 
-// FlagsWrittenBy returns the sorted keys of the flags that an open request or promotion writes.
-func (s *State) FlagsWrittenBy(e *Environment, c *Change) (keys []string) {
-	for _, node := range (&draft{state: s, env: e}).nodesWrittenBy(c) {
+// FlagsOfPlan returns the sorted keys of the flags that an open request or promotion writes. If it is held, the flags that depend on its
+// items count too, because the stop may have been theirs.
+func (s *State) FlagsOfPlan(e *Environment, c *Change) (keys []string) {
+	nodes, isSeen := slices.Clone((&draft{state: s, env: e}).nodesWrittenBy(c)), map[string]bool{}
+	for ; len(nodes) > 0; nodes = nodes[1:] {
+		node := nodes[0]
+		if isSeen[node] {
+			continue
+		}
+		isSeen[node] = true
+		if c.IsHeld() {
+			nodes = append(nodes, e.Referrers(splitNode(node))...)
+		}
 		if key, isFlag := flagKey(node); isFlag {
 			keys = append(keys, key)
 		}

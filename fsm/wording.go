@@ -59,6 +59,12 @@ func withUnkillCommand(env *Environment, flag string, e *model.Error) *model.Err
 	return e
 }
 
+// withResumeCommand returns e with the command that ends the hold of a plan.
+func withResumeCommand(env *Environment, id string, e *model.Error) *model.Error {
+	e.Command, e.Purpose = "hoist flag schedule resume "+id+changeOption(env), "once the feature may reach more users"
+	return e
+}
+
 // changeOption returns what an advised command needs to edit an environment.
 func changeOption(env *Environment) string { return ifElse(env.protected(), " --change TITLE", "") }
 

@@ -98,3 +98,27 @@ func isApprover(state *fsm.State, p fsm.Proposal, policy model.Governance, env *
 	}
 	return err == nil
 }
+
+// checkKillPrecedesUnkill rejects a new time that would move a planned kill past its planned unkill, so that the kill would never end. The
+// leader's verdict checks the order of all other requests, but a kill has no verdict.
+func checkKillPrecedesUnkill(env *fsm.Environment, kill *fsm.Change, at int64) error {
+	for _, end := range env.ScheduledChanges() {
+		if kill.StartTime() == 0 || end.StartTime() <= kill.StartTime() || end.StartTime() > at {
+			continue
+		}
+		for _, c := range end.Commands() {
+			if unkill, isUnkill := c.(fsm.Unkill); isUnkill && killsFlag(kill, unkill.Key) {
+				return &model.Error{Kind: model.KindConflict, Detail: fmt.Sprintf("it would then run after request %s (%q), "+
+					"and flag %s would stay killed; postpone or cancel that request first", end.ID, end.Title, unkill.Key)}
+			}
+		}
+	}
+	return nil
+}
+
+func killsFlag(request *fsm.Change, key string) bool {
+	return slices.ContainsFunc(request.Commands(), func(c fsm.Command) bool {
+		kill, isKill := c.(fsm.Kill)
+		return isKill && kill.Key == key
+	})
+}

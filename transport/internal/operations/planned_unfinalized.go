@@ -65,8 +65,7 @@ func checkPlannedUnkill(env *fsm.Environment, w *checkedWrite, cmd fsm.Command) 
 	}
 	for _, c := range unbatched(cmd) {
 		unkill, isUnkill := c.(fsm.Unkill)
-		killsFlag := func(c fsm.Command) bool { return c.Verb() == (fsm.Kill{}).Verb() && fsm.TargetOf(c).Key == unkill.Key }
-		plansKill := func(c *fsm.Change) bool { return slices.ContainsFunc(c.Commands(), killsFlag) }
+		plansKill := func(c *fsm.Change) bool { return killsFlag(c, unkill.Key) }
 		if isUnkill && slices.ContainsFunc(env.ScheduledChanges(), plansKill) {
 			return unfinalizedError("the planned kill of flag " + unkill.Key + " would hold this unkill")
 		}

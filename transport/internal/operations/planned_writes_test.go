@@ -182,6 +182,71 @@ func TestHold_KeepsARequestThatAwaitsApproval(t *testing.T) {
 	require.True(t, f.isLaunched())
 }
 
+func TestHold_PassesToTheRequestThatSupersedesIt(t *testing.T) {
+	t.Parallel()
+	f := newLaunchFixture(t)
+	propose := func(flag *evaluator.Flag) *hoistv1.Receipt {
+		response, err := f.Manifests.Apply(t.Context(), f.request(f.admin, &writeOptions{ChangeTitle: "Flags"}),
+			&hoistv1.ApplyRequest{Manifest: manifestOfFlags(flag), KnowsConflicts: true, OverwriteDrift: true})
+		require.NoError(t, err)
+		return response.GetReceipt()
+	}
+	launch := flagServing(t, "checkout", "on")
+	propose(launch)
+	f.killAndUnkill()
+
+	launch.Description = "An unrelated commit"
+	second := propose(launch)
+	require.Contains(t, strings.Join(second.GetWarnings(), "\n"), "hoist flag schedule resume "+second.GetChangeId())
+	f.moveChange(f.lead, second.GetChangeId(), fsm.ChangeActionApprove)
+	require.ErrorContains(t, f.tryMove(f.admin, second.GetChangeId(), fsm.ChangeActionApply), "it is held")
+	require.False(t, f.isLaunched())
+
+	f.approveAndApply(f.accepted(f.resume(f.admin, second.GetChangeId(), &writeOptions{ChangeTitle: "It is over"})).GetChangeId())
+	f.moveChange(f.admin, second.GetChangeId(), fsm.ChangeActionApply)
+	require.True(t, f.isLaunched())
+
+	launch.Enabled = false // the first request is still open and held
+	f.approveAndApply(propose(launch).GetChangeId())
+	require.False(t, f.isLaunched())
+}
+
+func TestHold_IsListedForTheFlagsThatDependOnItsItems(t *testing.T) {
+	t.Parallel()
+	f := newFixture(t)
+	dependent := flagServing(t, "receipts", "on")
+	dependent.Prerequisites = []evaluator.Prerequisite{{Flag: "checkout", Variants: []string{"on"}}}
+	f.putFlags(dev, flagServing(t, "checkout", "off"), dependent)
+	id := f.scheduleApproved(1, fsm.PutFlag{Scope: dev, Flag: flagServing(t, "checkout", "on")})
+	require.Empty(t, operations.ListPlannedWrites(f.state(), f.env(dev), "receipts", ""))
+
+	f.apply(fsm.Kill{Scope: dev, Key: "receipts"})
+	f.holdPlans()
+	held := operations.ListPlannedWrites(f.state(), f.env(dev), "receipts", "held")
+	require.Len(t, held, 1)
+	require.Equal(t, id, held[0].GetId())
+}
+
+func TestPlannedKill_IsNotPostponedPastItsUnkill(t *testing.T) {
+	t.Parallel()
+	f := newFixture(t)
+	f.putFlags(dev, flagServing(t, "checkout", "on"))
+	f.apply(fsm.SetPolicy{Scope: dev, Policy: model.Policy{Protected: new(true), RequiredApprovals: new(1)}})
+	selection := operations.Selection{Key: "checkout"}
+	kill, err := f.Items.Kill(t.Context(), f.request(f.admin, startingIn("", 1)), dev, selection, "maintenance")
+	require.NoError(t, err)
+	unkill, err := f.Items.Unkill(t.Context(), f.request(f.admin, startingIn("End", 3)), dev, selection)
+	require.NoError(t, err)
+	f.moveChange(f.caller("lead", model.RoleApprover), unkill.GetReceipt().GetChangeId(), fsm.ChangeActionApprove)
+	postpone := func(hours int) error {
+		_, err := f.Changes.Transition(t.Context(), f.request(f.admin), operations.FindChange,
+			fsm.TransitionChange{ID: kill.GetReceipt().GetChangeId(), Action: fsm.ChangeActionSchedule, At: hoursAhead(hours).UnixMilli()})
+		return err
+	}
+	require.ErrorContains(t, postpone(4), "postpone or cancel that request first")
+	require.NoError(t, postpone(2))
+}
+
 func TestPlannedUnkill_IsRejectedBeforeTheUpgradeIsFinal(t *testing.T) {
 	t.Parallel()
 	f := newFixtureAtVersion(t, stateversion.PlannedEnds-1)

@@ -66,6 +66,10 @@ func (*Checker) heldWarnings(_ context.Context, w *Write) (warnings problem.List
 		return nil
 	}
 	warnings = resumedWarnings(env, w.revision())
+	if c, isOpened := env.Opened(w.revision()); isOpened && c.IsHeld() {
+		plan := fsm.HeldPlan{Kind: "request", ID: c.ID, Title: c.Title, Hold: c.Hold}
+		warnings = append(warnings, heldWarning(env, plan, "stays held, because "+c.Hold.Reason))
+	}
 	if !w.changesOnlyItems && w.Launch == nil && len(w.schedules.lifted) == 0 {
 		return warnings
 	}

@@ -360,12 +360,11 @@ func holdText(m reviewMessage) string {
 	case *hoistv1.Promotion:
 		environment = m.GetTargetEnvironment()
 	}
-	return fmt.Sprintf(
-		"held, because %s; to resume it: hoist flag schedule resume %s -e %s",
-		m.GetHold().GetReason(),
-		m.GetId(),
-		environment,
-	)
+	resume := "hoist flag schedule resume " + m.GetId() + " -e " + environment
+	if m.GetRequiredApprovals() > 0 {
+		resume += " --change TITLE"
+	}
+	return fmt.Sprintf("held, because %s; to resume it: %s", m.GetHold().GetReason(), resume)
 }
 
 func isComment(e *hoistv1.ChangeEvent) bool { return e.GetMove() == string(fsm.ChangeActionComment) }

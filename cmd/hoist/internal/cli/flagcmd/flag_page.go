@@ -33,7 +33,10 @@ func showFlagPage(ctx context.Context, a *command.App, n *remote.Node, response 
 	}
 	usage := fetchUsageSummary(ctx, n, f.GetKey(), now)
 	elsewhere := describeOtherEnvironments(ctx, n, f.GetKey())
-	held := fetchHeldPlans(ctx, n, f.GetKey())
+	held, resumeOptions := fetchHeldPlans(ctx, n, f.GetKey()), a.ScopedOptions()
+	if len(held) > 0 {
+		resumeOptions += command.ChangeOption(ctx, n)
+	}
 	a.ShowPage(func(p *output.Page) {
 		status := s.GetStatus()
 		p.Title(f.GetKey()+" in "+n.Environment, output.StatusStyle(status).Of(status), output.Plain.Of(typeText(f)),
@@ -55,7 +58,7 @@ func showFlagPage(ctx context.Context, a *command.App, n *remote.Node, response 
 		for _, plan := range held {
 			schedules = slices.DeleteFunc(schedules, func(id string) bool { return id == plan.id })
 			holds = append(holds, plan.id+", because "+plan.hold.GetReason())
-			resumeCommands = append(resumeCommands, "hoist flag schedule resume "+plan.id+a.ScopedOptions())
+			resumeCommands = append(resumeCommands, "hoist flag schedule resume "+plan.id+resumeOptions)
 		}
 		p.Field("Schedules", strings.Join(schedules, ", "))
 		p.Field("Held", holds...)

@@ -65,6 +65,7 @@ func TestRollout_EvictsOldestEnded_Long(t *testing.T) {
 		_, ok := n.devEnv().Rollout(id)
 		return ok
 	})
+	n.mustApply(fsm.ResumeChange{Scope: dev, ID: retry, Stop: n.store.State().Index()}) // the later aborts have held it
 	require.Contains(t, n.requireRejected(model.KindNotFound, changeTransition(dev, retry, fsm.ChangeActionApply)).Detail,
 		"rollout not found")
 }

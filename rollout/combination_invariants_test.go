@@ -303,6 +303,12 @@ func (f *frame) servedAfterApply(files fsm.Content, object string, transitionCon
 	return c.evaluateAll()
 }
 
+// leavesOut reports whether an apply of files would leave out an object.
+func (f *frame) leavesOut(files fsm.Content, object string) bool {
+	_, items := f.state.MergeFiles(f.env, files, drift.Options{Overwrites: true})
+	return slices.ContainsFunc(items, func(it drift.Item) bool { return it.Node == object && it.LeftOut != "" })
+}
+
 // checkApplyKeepsResults requires that files which would change nothing before the result of a rollout, an experiment or a schedule is
 // written change nothing after it either.
 func checkApplyKeepsResults(tr *trace) error {
@@ -349,6 +355,9 @@ func checkUndoProvenance(tr *trace) error {
 			then := target // the last frame with the restored version: an apply may have adopted it
 			for then.revision < before.revision && then.sameDefinitions(tr.frames[then.revision+1].configuration, object) {
 				then = tr.frames[then.revision+1]
+			}
+			if then.leavesOut(then.files, object) || f.leavesOut(then.files, object) { // that depends on its rollouts and schedules
+				continue
 			}
 			if want, got := then.servedAfterApply(then.files, object, f), f.servedAfterApply(then.files, object, f); want != got {
 				return fmt.Errorf(

@@ -10,7 +10,7 @@ import (
 
 // This file models the applies that keep drift. A value may differ from its last direct edit only if a commit has changed it.
 
-var withheldPattern = regexp.MustCompile(`(?:flag|segment) (\S+) was (?:[^;"\n]|"[^"]*")*; it is left out`)
+var withheldPattern = regexp.MustCompile(`(?:flag|segment) (\S+) (?:was (?:[^;"\n]|"[^"]*")*; it )?is left out`)
 
 // withheldItems returns the items that the last apply has reported as left out.
 func (h *gitHistory) withheldItems() map[string]bool {

@@ -205,16 +205,29 @@ func (h *gitHistory) headContent() object {
 	return h.head().content(fmt.Sprint("commit ", len(h.commits)))
 }
 
-// expectedAfterOverwrite returns the environment after the merge of a commit that does not keep drift.
-func (h *gitHistory) expectedAfterOverwrite(files valueSet) valueSet {
-	expected := maps.Clone(files)
+// checkUnchosen checks that an apply which does not keep drift withholds only flags with the result of a rollout, which it does keep.
+func (h *gitHistory) checkUnchosen(withheld map[string]bool) {
+	for item := range withheld {
+		require.Equal(h.t, namedRollout, h.drift[item+"/default"], "VIOLATION: a false conflict in %s", item)
+	}
+}
+
+// expectedAfterOverwrite returns the environment and the record after the merge of a commit that does not keep drift.
+func (h *gitHistory) expectedAfterOverwrite(files valueSet, withheld map[string]bool) (expected, record valueSet) {
+	expected = maps.Clone(files)
 	for key, name := range h.drift {
 		isUnmanaged := h.kubernetes != nil && key == "extra/value" && files[key] == "" // the operator prunes only its own items
 		if (name == namedRollout || isUnmanaged) && files[key] == h.record[key] {
 			expected[key] = h.live[key]
 		}
 	}
-	return expected
+	kept, record := h.expectedAfterKeeping(files, withheld)
+	for _, key := range valueKeys {
+		if withheld[itemOf(key)] {
+			expected[key] = kept[key]
+		}
+	}
+	return expected, record
 }
 
 // merge commits and applies files, and checks what is served and reported. It returns the reports.
@@ -228,7 +241,8 @@ func (h *gitHistory) merge(files valueSet) []string {
 		h.checkWithheld(files, withheld)
 		h.live, h.record = h.expectedAfterKeeping(files, withheld)
 	} else {
-		h.live, h.record = h.expectedAfterOverwrite(files), files
+		h.checkUnchosen(withheld)
+		h.live, h.record = h.expectedAfterOverwrite(files, withheld)
 	}
 	expected := h.live
 	h.requireLiveServed("the merge did not change exactly what its commit changed")

@@ -140,7 +140,7 @@ func TestCIExamples_FollowMainBranch_Long(t *testing.T) {
 			require.Contains(t, run(other, 0).log, "not caused by these edits: flag search")
 			same := r.commitFlag("other", "search", "off")
 			same.kind = "review"
-			require.Contains(t, run(same, failure.ExitFailed).log, "would undo newer writes")
+			require.Contains(t, run(same, failure.ExitFailed).log, "the files would undo that")
 			r.git(r.origin, "checkout", "main")
 			mustRunLine(t, "flag enable search")
 			mustRun(t, "env", "policy", "--protected")

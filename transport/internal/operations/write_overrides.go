@@ -48,6 +48,9 @@ func (w *checkedWrite) underOverrides(state *fsm.State, put fsm.PutFlag) (fsm.Pu
 		then = cmp.Or(effect.NewDefinitionForecast(state, env, changereview.CurrentTime(state))(put.Flag.Key, start-1), env)
 	}
 	put, err := env.WithPlannedCuts(put, named, then)
+	if err == nil && w.Options.GetChangeId() == "" { // in an existing request, the stored definition withdraws an edit
+		err = env.CheckNotRepeated(put, then)
+	}
 	if err != nil {
 		return put, err
 	}

@@ -85,6 +85,9 @@ func (tr *editTranscript) perform(verb string, n []int) error {
 			fsm.TransitionChange{ID: tr.request, Action: fsm.ChangeActionApply},
 		)
 		return err
+	case "request-stored":
+		_, err := tr.tryPut(dev, tr.storedFlag(dev, "pay"), &writeOptions{ChangeTitle: "edit"})
+		return err
 	case "put-disabled":
 		flag := tr.storedFlag(dev, "pay")
 		flag.Enabled = false
@@ -284,6 +287,7 @@ func TestEditUnderOverride_AHiddenEditFails(t *testing.T) {
 		"under an experiment":        "experiment; set 0 ! experiment; set 10 ! experiment; serves 50",
 		"unless it is disabled":      "rollout 50; disable; set 0",
 		"an overtaken request":       "once 60 1; request 20; wait 2; apply ! hoist flag schedule delete; serves 60",
+		"the stored definition":      "once 60 1; request-stored; wait 2; request-stored ! hoist flag schedule delete; request 0; apply; serves 0",
 		"an ambiguous plan":          "window 100 1 5; plan 20 3 ! a cut or a raise; plan 20 6; wait 7; serves 20",
 	})
 }

@@ -62,6 +62,7 @@ test("draft: names the launch that it empties, which the timeline then marks", a
   await button(page, "Add targets").click();
   await typeInto(page.getByRole("textbox", { name: "Add to Targets of on" }), "tester");
   await page.keyboard.press("Enter");
+  await button(page, "Release only to these users").click();
   await page.getByRole("switch", { name: "Targeting" }).click();
   await page.locator(".draft-bar", { hasText: /Launch.*no longer changes what any user gets/ }).waitFor();
   await assertAccessible(page);

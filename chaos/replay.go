@@ -82,8 +82,9 @@ func replay(e Evidence) (*replayed, []Violation) {
 func (r *replayed) compareWithModel(e Entry, o fsm.Outcome) (out []Violation) {
 	a := r.model.apply(e.Entry)
 	r.outcomes, r.predictions = append(r.outcomes, o), append(r.predictions, a)
-	// An entry with an outdated verdict changes nothing and stores no outcome. The leader repeats it under the same request ID.
-	if a.request.id != "" && !errors.Is(o.Err, verdict.ErrOutdated) {
+	// An entry that needs another verdict changes nothing and stores no outcome. The leader repeats it under the same request ID.
+	isRepeated := errors.Is(o.Err, verdict.ErrOutdated) || errors.Is(o.Err, verdict.ErrPendingStops)
+	if a.request.id != "" && !isRepeated {
 		if _, again := r.request[a.request]; !again {
 			r.request[a.request] = e.Index
 		}

@@ -274,7 +274,8 @@ func TestMergeFiles_LeavesOutACutThatWouldWriteNothing(t *testing.T) {
 		p := newEmptyPromoter(t, fsm.StateVersion)
 		p.applyFiles("f 50%", drift.Options{})
 		p.writeDirectly(staging, "f 20% staff:100%")
-		schedule := &model.Schedule{Flag: "f", Action: model.ActionPercentage, Variant: "on", Weight: 80_000, Start: model.Instant(p.now + 2)}
+		start := model.Instant(p.now + 2)
+		schedule := &model.Schedule{Flag: "f", Action: model.ActionPercentage, Variant: "on", Weight: 80_000, Start: start}
 		p.mustApply(fsm.PutSchedule{Scope: staging, Schedule: schedule})
 		p.submit(fsm.AdvanceSchedule{Scope: staging, Flag: "f", ID: p.envAt(staging).Overrides("f")[0].Schedule.ID})
 		require.Equal(t, "100 80 80", p.servedByPlan())

@@ -43,11 +43,32 @@ func (ft freezeTable) freezesAt(l *freezeList, start int64) *freezeList {
 	if ft.version < stateversion.PlansAfterFreezes {
 		return l
 	}
+	if ft.acceptsPlanFor(start) {
+		return &freezeList{}
+	}
 	hasEnded := func(f *model.Frozen) bool { return f.Until != 0 && f.Until <= start }
 	return &freezeList{freezes: slices.DeleteFunc(slices.Clone(l.freezes), hasEnded)}
 }
 
-// withFreezesAt tries a plan on a private draft, without the freezes that end before its start.
+// acceptsPlanFor reports whether a plan that starts at a time in unix ms can be made during any freeze. It then waits for the unfreeze.
+func (ft freezeTable) acceptsPlanFor(start int64) bool {
+	if ft.version < stateversion.PlansDuringFreezes {
+		return false
+	}
+	return start > ft.now
+}
+
+// withoutFreezesFor returns an environment, or a private copy without freezes if none counts against a plan that starts at a time.
+func (ft freezeTable) withoutFreezesFor(e *Environment, start int64) *Environment {
+	if len(e.freezes) == 0 || !ft.acceptsPlanFor(start) {
+		return e
+	}
+	e = e.clone()
+	e.freezeList = freezeList{}
+	return e
+}
+
+// withFreezesAt tries a plan on a private draft, with only the freezes that count against it.
 func (d *draft) withFreezesAt(start int64, try func() error) error {
 	present := d.env.freezeList
 	d.env.freezeList = *d.state.freezeTable().freezesAt(&present, start)

@@ -241,9 +241,41 @@ func plansStartingAt(t *testing.T, at int64) (request, schedule fsm.Command) {
 		fsm.PutSchedule{Scope: dev, Schedule: disable}
 }
 
-func TestFreeze_AllowsPlansThatStartAfterIt(t *testing.T) {
+func TestFreeze_LetsPlansWaitForItsEnd(t *testing.T) {
 	const hour = 3_600_000
 	n := newNode(t)
+	n.putFlags(flagServingOff("f"), flagServingOff("g"))
+	n.mustApply(fsm.Freeze{Scope: dev, Reason: "incident"})
+	at := n.now + hour
+	request, schedule := plansStartingAt(t, at)
+	n.mustApply(schedule)
+	id := n.openChangeAsUser("ann", dev, request)
+	at += hour
+	n.mustApplyAsUser("ann", fsm.TransitionChange{Scope: dev, ID: id, Action: fsm.ChangeActionSchedule, At: at})
+	require.Equal(t, at, n.changeRequest(dev, id).NotBefore)
+	require.NotNil(t, n.devEnv().HoldingFreeze(n.changeRequest(dev, id)))
+	require.Empty(t, n.devEnv().LiveRollouts())
+
+	n.mustApply(fsm.Unfreeze{Scope: dev})
+	n.runDueChangeAt(at, id, fsm.ChangeApplied)
+	require.Len(t, n.devEnv().LiveRollouts(), 1)
+}
+
+func TestFreeze_AllowsSchedulingPromotions(t *testing.T) {
+	n := newNode(t)
+	n.putFlags(flagServingOn("a", ""))
+	n.mustApply(fsm.Freeze{Scope: staging, Reason: "incident"})
+	id := n.openChangeAsUser("ann", staging, promotionCommand(dev, staging, fsm.PromotionFull))
+	n.mustApplyAsUser("ann", changeTransition(staging, id, fsm.ChangeActionValidate))
+	n.mustApplyAsUser("bob", changeTransition(staging, id, fsm.ChangeActionApprove))
+	n.requireProposalRejected(model.KindFrozen, n.proposalFrom(userActor("ann"), changeTransition(staging, id, fsm.ChangeActionApply)))
+	n.mustApplyAsUser("ann", fsm.TransitionChange{Scope: staging, ID: id, Action: fsm.ChangeActionSchedule, At: n.now + 60_000})
+	require.Equal(t, fsm.ChangeScheduled, n.changeRequest(staging, id).Status)
+}
+
+func TestFreeze_AllowsOnlyPlansThatStartAfterItAtVersion13(t *testing.T) {
+	const hour = 3_600_000
+	n := nodeOfVersion(t, stateversion.PlansDuringFreezes-1)
 	n.putFlags(flagServingOff("f"), flagServingOff("g"))
 	n.mustApply(fsm.Freeze{Scope: dev, Reason: "sale", For: 2 * hour})
 	request, schedule := plansStartingAt(t, n.now+hour)

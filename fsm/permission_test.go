@@ -51,7 +51,7 @@ func collectVerbs(verbs map[string]string, s *ast.ValueSpec) {
 		switch {
 		case isTyped && slices.Contains([]string{
 			"RolloutActionUnfreeze", "RolloutActionSupersede", "RolloutActionHidden", "RolloutActionSeen",
-			"changeActionReset", "changeActionBlock", "changeActionWeaken", "changeActionHold", "changeActionRemind",
+			"changeActionReset", "changeActionBlock", "changeActionWeaken", "changeActionHold", "changeActionRemind", "changeActionNotReady",
 		}, name.Name):
 			// internal transitions without a command
 		case isTyped && typeName.Name == "RolloutAction":

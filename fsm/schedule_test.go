@@ -142,7 +142,6 @@ func TestFreeze_DelaysSchedules(t *testing.T) {
 	n.putFlags(flagServingOn("a", ""), flagServingOn("b", ""))
 	n.mustApply(fsm.PutSchedule{Scope: dev, Schedule: scheduleHalfOffAt10mAllAt20m("a")})
 	n.mustApply(fsm.Freeze{Scope: dev, Reason: "audit"})
-	n.requireRejected(model.KindFrozen, fsm.PutSchedule{Scope: dev, Schedule: scheduleHalfOffAt10mAllAt20m("b")})
 	n.now = startMillis + 30*60_000
 	require.Error(t, n.advanceSchedule("a").Err)
 	require.Empty(t, n.usersServedOffOf1000("a"))

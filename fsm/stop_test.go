@@ -115,3 +115,24 @@ func TestResumeChange_AcceptsRequestsThatResumeEachOther(t *testing.T) {
 	n.requireRejected(model.KindProtected, fsm.ResumeChange{Scope: dev, ID: id, Stop: n.store.State().Index()})
 	n.openEdit(0, fsm.ResumeChange{ID: id, Stop: n.store.State().Index()})
 }
+
+func TestHoldPlans_RemindsOfAResumedRequestUntilVersion14(t *testing.T) {
+	for version, want := range map[int]fsm.ChangeAction{stateversion.NotReadyPlans - 1: "remind", stateversion.NotReadyPlans: "resume"} {
+		n := nodeOfVersion(t, version)
+		n.mustApply(fsm.SetPolicy{Scope: dev, Policy: model.Policy{RequiredApprovals: new(1)}})
+		n.putFlags(flagServingOff("f"))
+		launch := putFlagCommand(t, flagServingOn("f", ""))
+		id := n.openAndApprove(friday, launch)
+		kill := n.mustApply(fsm.Kill{Scope: dev, Key: "f"})
+		if version < stateversion.LastingHolds {
+			n.mustApply(fsm.TransitionChange{Scope: dev, ID: id, Action: fsm.ChangeActionComment, Comment: "over", Resumes: true})
+		} else {
+			n.mustApply(fsm.EditChange{Scope: dev, ID: id, Commands: []fsm.Command{launch, fsm.SetEnabled{Key: "f", Enabled: true}}})
+			n.mustApply(fsm.ResumeChange{Scope: dev, ID: id, Stop: kill.Revision})
+		}
+		n.now = friday
+		require.NoError(t, n.apply(n.proposalFrom(model.Actor{Kind: model.ActorSystem}, n.store.State().EvaluateStops(n.devEnv()))).Err)
+		events := n.changeRequest(dev, id).Events
+		require.Equal(t, want, events[len(events)-1].Action)
+	}
+}

@@ -134,6 +134,12 @@ func (tr transcript) command(verb string, n []int) fsm.Command {
 		return tr.request(n[2], fsm.EditMembers{Scope: dev, Key: "wave", Add: firstUsers(n[0], n[1])})
 	case "request-remove":
 		return tr.request(n[2], fsm.EditMembers{Scope: dev, Key: "wave", Remove: firstUsers(n[0], n[1])})
+	case "freeze":
+		return fsm.Freeze{Scope: dev, Reason: "incident"}
+	case "unfreeze":
+		return fsm.Unfreeze{Scope: dev}
+	case "require-approval":
+		return fsm.SetPolicy{Scope: dev, Policy: model.Policy{RequiredApprovals: new(1)}}
 	case "postpone":
 		return fsm.TransitionChange{
 			Scope:  dev,

@@ -60,6 +60,7 @@ var severities = map[string]Severity{
 	"change.weakened": Warning, "promotion.weakened": Warning, eventSkipped: Warning, "schedule.weakened": Warning,
 	"change.held": Warning, "promotion.held": Warning, "schedule.held": Warning,
 	"change.still_held": Warning, "promotion.still_held": Warning, "schedule.still_held": Warning,
+	"change.not_ready": Warning, "promotion.not_ready": Warning, "schedule.not_ready": Warning,
 	"environment.frozen": Warning, "flag.frozen": Warning, "tenant.frozen": Warning, "cluster.frozen": Warning,
 	"cluster.restored": Warning, "cluster.recovered": Warning,
 }
@@ -87,7 +88,7 @@ var eventActions = map[string]string{
 	"revert": "reverted", "offboard": "offboarded", "update": "changed", "request-review": "review_requested",
 	"recover": "recovered", "comment": "commented", "configure": "configured", "expire": "changed", "migrate": "changed",
 	"reset-approvals": "approvals_reset", "block": "blocked", "weaken": "weakened", partialApproval: "approval_added",
-	"hold": "held", "remind": "still_held",
+	"hold": "held", "remind": "still_held", "not-ready": "not_ready",
 }
 
 // silentVerbs are audit verbs that cause no notification: sign-ins, periodic measurements, the firing of a trigger, whose effects
@@ -115,7 +116,7 @@ func eventTypes() []string {
 	types := slices.Concat(rolloutEventTypes, fsm.GuardNotificationKinds(), []string{"cluster.restored", "cluster.recovered", eventSkipped})
 	for _, verb := range append(fsm.Verbs(), "change.fail", "change.execute", "change.rollback-requested", "experiment.guardrail-failed",
 		"change.reset-approvals", "change.block", "change.weaken", "schedule.weaken", "change."+partialApproval,
-		"change.hold", "change.remind", "schedule.hold", "schedule.remind") {
+		"change.hold", "change.remind", "schedule.hold", "schedule.remind", "change.not-ready", "schedule.not-ready") {
 		noun, does, _ := strings.Cut(verb, ".")
 		what, ok := eventActions[does]
 		if !ok || noun == "rollout" || noun == "batch" || slices.Contains(silentVerbs, verb) {
@@ -203,7 +204,7 @@ func eventsOfVerb(state *fsm.State, row *model.Audit) []*Event {
 	}
 	own := *e
 	own.Type = "schedule." + eventActions[action]
-	if action == "weaken" || action == "hold" || action == "remind" { // the flag is unchanged
+	if isSideEffect(row) { // the flag is unchanged
 		return []*Event{&own}
 	}
 	if reason := skipReason(state, row); reason != "" {
@@ -223,12 +224,15 @@ func skipReason(state *fsm.State, row *model.Audit) string {
 		return ""
 	}
 	for _, x := range env.Overrides(key) {
-		if x.Schedule == nil || !x.Progress.IsRaise && x.Progress.Direction == "" {
+		if x.Schedule == nil {
+			continue
+		}
+		if x.Schedule.Cron != "" && !x.Progress.IsRaise && x.Progress.Direction == "" { // its next run makes up for it
 			continue
 		}
 		for _, run := range x.Progress.Runs {
 			if run.Revision == row.Index && run.Skipped > 0 {
-				return safetext.Clip("schedule " + x.Schedule.ID + " was skipped: " + fsm.Reword(run.Why))
+				return safetext.Clip("schedule " + x.Schedule.ID + " was skipped: " + fsm.Reword(run.Why)) + plannedBy(x.By)
 			}
 		}
 	}
@@ -275,13 +279,15 @@ func eventOf(state *fsm.State, row *model.Audit) *Event {
 // maxSettingsBytes limits the changed settings in the reason of an event.
 const maxSettingsBytes = 2000
 
-// reasonOf returns the reason of an audit event. For a failed change request the audit event has only error codes, so the message comes
-// from the request.
+// reasonOf returns the reason of an audit event. The cluster announces a request that misses its time, so the reason names its author. For
+// a failed request the audit event has only error codes, so the message comes from the request.
 func reasonOf(state *fsm.State, row *model.Audit) string {
-	if env, ok := state.Environment(row.Tenant, row.Environment); ok && strings.HasSuffix(row.Verb, ".fail") {
-		_, id, _ := strings.Cut(row.Target, "/")
-		if c, ok := env.Change(id); ok && c.Status == fsm.ChangeFailed {
-			return safetext.Clip(fsm.Reword(c.Cause))
+	if _, c, ok := changeOf(state, row); ok {
+		switch _, action, _ := strings.Cut(row.Verb, "."); action {
+		case "fail":
+			return safetext.Clip(fsm.Reword(c.Cause)) + plannedBy(c.Author)
+		case "remind", "not-ready":
+			return safetext.Clip(fsm.Reword(row.Reason)) + plannedBy(c.Author)
 		}
 	}
 	changes, comment := fieldchange.Split(state.ReasonWithChanges(row))
@@ -289,6 +295,10 @@ func reasonOf(state *fsm.State, row *model.Audit) string {
 	reasons := slices.DeleteFunc(append([]string{reason}, shipWarnings(state, row)...),
 		func(text string) bool { return text == "" })
 	return strings.Join(reasons, "; ")
+}
+
+func plannedBy(author model.Actor) string {
+	return "; planned by " + safetext.Clip(cmp.Or(author.ID, author.Email, author.Kind))
 }
 
 // shipWarnings returns why the variants that an audit event shipped, or that its change request ships, are not safe to ship. Results do

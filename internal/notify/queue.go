@@ -166,7 +166,7 @@ func hasOwnNotification(r *model.Audit) bool {
 // isSideEffect reports whether an audit event records what a write did to another open request or to a schedule.
 func isSideEffect(r *model.Audit) bool {
 	_, action, _ := strings.Cut(r.Verb, ".")
-	return slices.Contains([]string{"reset-approvals", "weaken", "block", "hold", "remind"}, action)
+	return slices.Contains([]string{"reset-approvals", "weaken", "block", "hold", "remind", "not-ready"}, action)
 }
 
 func isRolloutEvent(r *model.Audit) bool {

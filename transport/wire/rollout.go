@@ -29,7 +29,7 @@ func EncodeRollout(env *fsm.Environment, r *model.Rollout, detail bool) (*hoistv
 		Seq: r.Seq, PlanHash: r.PlanHash(), Steps: EncodeSteps(r.Steps()), Freeze: EncodeFreeze(env.FrozenFor(r.Flag)),
 		Gates: encodeGates(r.Gates), Value: encodeOptional(r.Plan().Target.Value), Template: r.Template,
 		Metrics: encodeCurrentMetrics(r), EndEvent: encodeEndEvent(r), InitialWeight: percent(r.InitialWeight()),
-		Outcome: sentence.Outcome(r, ""),
+		Outcome: sentence.Outcome(r, ""), Hold: EncodeHold(fsm.RolloutHold(r)),
 	}
 	if r.Phase.Live() {
 		m.EvidenceMissing, m.Proxies, m.StepAfterPromote = r.EvidenceMissing(), env.RoutesLack(r.Flag), int32(r.StepAfterPromote())

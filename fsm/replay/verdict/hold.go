@@ -26,6 +26,14 @@ type HeldSchedule struct {
 	Steps []int  `json:"steps,omitempty"` // those that still run
 }
 
+// NotReady is a plan that will miss its time, or has missed it, although no stop holds it.
+type NotReady struct {
+	Request string `json:"request,omitempty"` // the ID of a request or promotion
+	Flag    string `json:"flag,omitempty"`    // with Owner, a schedule
+	Owner   string `json:"owner,omitempty"`
+	Reason  string `json:"reason"`
+}
+
 // ErrPendingStops is the cause of the rejection of an entry that must follow the verdict on a possible stop. Nothing was stored, not even
 // under the request ID.
 var ErrPendingStops = errors.New("a possible stop has no verdict yet")

@@ -111,8 +111,10 @@ type Rollout struct {
 	RemainingWeight float64 `protobuf:"fixed64,48,opt,name=remaining_weight,json=remainingWeight,proto3" json:"remaining_weight,omitempty"`
 	// For a live rollout: the index of the step that a promote enters, or the number of steps if it completes the rollout.
 	StepAfterPromote int32 `protobuf:"varint,49,opt,name=step_after_promote,json=stepAfterPromote,proto3" json:"step_after_promote,omitempty"`
-	unknownFields    protoimpl.UnknownFields
-	sizeCache        protoimpl.SizeCache
+	// Set while a stop holds the rollout. Its phase is then paused.
+	Hold          *Hold `protobuf:"bytes,130,opt,name=hold,proto3" json:"hold,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
 }
 
 func (x *Rollout) Reset() {
@@ -486,6 +488,13 @@ func (x *Rollout) GetStepAfterPromote() int32 {
 		return x.StepAfterPromote
 	}
 	return 0
+}
+
+func (x *Rollout) GetHold() *Hold {
+	if x != nil {
+		return x.Hold
+	}
+	return nil
 }
 
 // RolloutGate is the status of one gate.
@@ -4058,7 +4067,7 @@ var File_hoist_v1_rollout_proto protoreflect.FileDescriptor
 
 const file_hoist_v1_rollout_proto_rawDesc = "" +
 	"\n" +
-	"\x16hoist/v1/rollout.proto\x12\bhoist.v1\x1a\x1cgoogle/protobuf/struct.proto\x1a\x1fgoogle/protobuf/timestamp.proto\x1a\x14hoist/v1/audit.proto\x1a\x15hoist/v1/common.proto\"\xe1\r\n" +
+	"\x16hoist/v1/rollout.proto\x12\bhoist.v1\x1a\x1cgoogle/protobuf/struct.proto\x1a\x1fgoogle/protobuf/timestamp.proto\x1a\x14hoist/v1/audit.proto\x1a\x15hoist/v1/common.proto\"\x86\x0e\n" +
 	"\aRollout\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12\x12\n" +
 	"\x04name\x18\x02 \x01(\tR\x04name\x12 \n" +
@@ -4112,7 +4121,8 @@ const file_hoist_v1_rollout_proto_rawDesc = "" +
 	"\fkill_command\x18. \x01(\tR\vkillCommand\x12!\n" +
 	"\fedit_command\x18/ \x01(\tR\veditCommand\x12)\n" +
 	"\x10remaining_weight\x180 \x01(\x01R\x0fremainingWeight\x12,\n" +
-	"\x12step_after_promote\x181 \x01(\x05R\x10stepAfterPromote\"\x84\x01\n" +
+	"\x12step_after_promote\x181 \x01(\x05R\x10stepAfterPromote\x12#\n" +
+	"\x04hold\x18\x82\x01 \x01(\v2\x0e.hoist.v1.HoldR\x04hold\"\x84\x01\n" +
 	"\vRolloutGate\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x12\n" +
 	"\x04kind\x18\x02 \x01(\tR\x04kind\x12\x14\n" +
@@ -4480,11 +4490,12 @@ var file_hoist_v1_rollout_proto_goTypes = []any{
 	(*Actor)(nil),                     // 47: hoist.v1.Actor
 	(*structpb.Struct)(nil),           // 48: google.protobuf.Struct
 	(*structpb.Value)(nil),            // 49: google.protobuf.Value
-	(*WriteOptions)(nil),              // 50: hoist.v1.WriteOptions
-	(*Receipt)(nil),                   // 51: hoist.v1.Receipt
-	(*ReadOptions)(nil),               // 52: hoist.v1.ReadOptions
-	(*Position)(nil),                  // 53: hoist.v1.Position
-	(*AuditRow)(nil),                  // 54: hoist.v1.AuditRow
+	(*Hold)(nil),                      // 50: hoist.v1.Hold
+	(*WriteOptions)(nil),              // 51: hoist.v1.WriteOptions
+	(*Receipt)(nil),                   // 52: hoist.v1.Receipt
+	(*ReadOptions)(nil),               // 53: hoist.v1.ReadOptions
+	(*Position)(nil),                  // 54: hoist.v1.Position
+	(*AuditRow)(nil),                  // 55: hoist.v1.AuditRow
 }
 var file_hoist_v1_rollout_proto_depIdxs = []int32{
 	4,  // 0: hoist.v1.Rollout.steps:type_name -> hoist.v1.RolloutStep
@@ -4505,102 +4516,103 @@ var file_hoist_v1_rollout_proto_depIdxs = []int32{
 	6,  // 15: hoist.v1.Rollout.metrics:type_name -> hoist.v1.RolloutMetric
 	11, // 16: hoist.v1.Rollout.end_event:type_name -> hoist.v1.RolloutEvent
 	46, // 17: hoist.v1.Rollout.unrecorded_since:type_name -> google.protobuf.Timestamp
-	47, // 18: hoist.v1.RolloutWait.by:type_name -> hoist.v1.Actor
-	46, // 19: hoist.v1.RolloutWait.since:type_name -> google.protobuf.Timestamp
-	46, // 20: hoist.v1.NoticeReceiver.dropped_at:type_name -> google.protobuf.Timestamp
-	46, // 21: hoist.v1.NoticeReceiver.failing_since:type_name -> google.protobuf.Timestamp
-	46, // 22: hoist.v1.RolloutRun.started:type_name -> google.protobuf.Timestamp
-	46, // 23: hoist.v1.RolloutRun.ended:type_name -> google.protobuf.Timestamp
-	47, // 24: hoist.v1.RolloutRun.overridden_by:type_name -> hoist.v1.Actor
-	6,  // 25: hoist.v1.RolloutRun.metrics:type_name -> hoist.v1.RolloutMetric
-	9,  // 26: hoist.v1.RolloutMetric.measurements:type_name -> hoist.v1.RolloutMeasurement
-	7,  // 27: hoist.v1.RolloutMetric.table:type_name -> hoist.v1.MetricTable
-	8,  // 28: hoist.v1.MetricTable.rows:type_name -> hoist.v1.MetricTableRow
-	46, // 29: hoist.v1.RolloutMeasurement.at:type_name -> google.protobuf.Timestamp
-	10, // 30: hoist.v1.RolloutMeasurement.result:type_name -> hoist.v1.MetricResult
-	10, // 31: hoist.v1.RolloutMeasurement.stable_result:type_name -> hoist.v1.MetricResult
-	46, // 32: hoist.v1.RolloutEvent.at:type_name -> google.protobuf.Timestamp
-	47, // 33: hoist.v1.RolloutEvent.actor:type_name -> hoist.v1.Actor
-	12, // 34: hoist.v1.RolloutEvent.evidence:type_name -> hoist.v1.RolloutEvidence
-	1,  // 35: hoist.v1.RolloutEvent.gates:type_name -> hoist.v1.RolloutGate
-	6,  // 36: hoist.v1.RolloutEvidence.metric:type_name -> hoist.v1.RolloutMetric
-	47, // 37: hoist.v1.Freeze.by:type_name -> hoist.v1.Actor
-	46, // 38: hoist.v1.Freeze.since:type_name -> google.protobuf.Timestamp
-	46, // 39: hoist.v1.Freeze.until:type_name -> google.protobuf.Timestamp
-	46, // 40: hoist.v1.Budget.at:type_name -> google.protobuf.Timestamp
-	14, // 41: hoist.v1.SetBudgetRequest.expected:type_name -> hoist.v1.Budget
-	50, // 42: hoist.v1.SetBudgetRequest.write:type_name -> hoist.v1.WriteOptions
-	14, // 43: hoist.v1.SetBudgetResponse.budget:type_name -> hoist.v1.Budget
-	51, // 44: hoist.v1.SetBudgetResponse.receipt:type_name -> hoist.v1.Receipt
-	52, // 45: hoist.v1.GetBudgetRequest.read:type_name -> hoist.v1.ReadOptions
-	14, // 46: hoist.v1.GetBudgetResponse.budget:type_name -> hoist.v1.Budget
-	13, // 47: hoist.v1.GetBudgetResponse.freezes:type_name -> hoist.v1.Freeze
-	53, // 48: hoist.v1.GetBudgetResponse.position:type_name -> hoist.v1.Position
-	22, // 49: hoist.v1.StartRolloutRequest.from_template:type_name -> hoist.v1.TemplateStart
-	50, // 50: hoist.v1.StartRolloutRequest.write:type_name -> hoist.v1.WriteOptions
-	49, // 51: hoist.v1.TemplateStart.value:type_name -> google.protobuf.Value
-	45, // 52: hoist.v1.TemplateStart.args:type_name -> hoist.v1.TemplateStart.ArgsEntry
-	10, // 53: hoist.v1.RolloutProbe.result:type_name -> hoist.v1.MetricResult
-	10, // 54: hoist.v1.RolloutProbe.stable_result:type_name -> hoist.v1.MetricResult
-	0,  // 55: hoist.v1.StartRolloutResponse.rollout:type_name -> hoist.v1.Rollout
-	23, // 56: hoist.v1.StartRolloutResponse.probes:type_name -> hoist.v1.RolloutProbe
-	25, // 57: hoist.v1.StartRolloutResponse.overview:type_name -> hoist.v1.RolloutOverview
-	51, // 58: hoist.v1.StartRolloutResponse.receipt:type_name -> hoist.v1.Receipt
-	52, // 59: hoist.v1.GetRolloutRequest.read:type_name -> hoist.v1.ReadOptions
-	0,  // 60: hoist.v1.GetRolloutResponse.rollout:type_name -> hoist.v1.Rollout
-	28, // 61: hoist.v1.GetRolloutResponse.series:type_name -> hoist.v1.MetricSeries
-	53, // 62: hoist.v1.GetRolloutResponse.position:type_name -> hoist.v1.Position
-	29, // 63: hoist.v1.MetricSeries.points:type_name -> hoist.v1.SeriesPoint
-	9,  // 64: hoist.v1.SeriesPoint.measurement:type_name -> hoist.v1.RolloutMeasurement
-	52, // 65: hoist.v1.RolloutHistoryRequest.read:type_name -> hoist.v1.ReadOptions
-	32, // 66: hoist.v1.RolloutHistoryResponse.rows:type_name -> hoist.v1.RolloutHistoryRow
-	53, // 67: hoist.v1.RolloutHistoryResponse.position:type_name -> hoist.v1.Position
-	54, // 68: hoist.v1.RolloutHistoryRow.row:type_name -> hoist.v1.AuditRow
-	33, // 69: hoist.v1.RolloutHistoryRow.measurements:type_name -> hoist.v1.NamedMeasurement
-	9,  // 70: hoist.v1.NamedMeasurement.measurement:type_name -> hoist.v1.RolloutMeasurement
-	52, // 71: hoist.v1.ListRolloutsRequest.read:type_name -> hoist.v1.ReadOptions
-	0,  // 72: hoist.v1.ListRolloutsResponse.rollouts:type_name -> hoist.v1.Rollout
-	53, // 73: hoist.v1.ListRolloutsResponse.position:type_name -> hoist.v1.Position
-	50, // 74: hoist.v1.MoveRolloutRequest.write:type_name -> hoist.v1.WriteOptions
-	0,  // 75: hoist.v1.MoveRolloutResponse.rollout:type_name -> hoist.v1.Rollout
-	51, // 76: hoist.v1.MoveRolloutResponse.receipt:type_name -> hoist.v1.Receipt
-	0,  // 77: hoist.v1.WatchRolloutResponse.rollout:type_name -> hoist.v1.Rollout
-	53, // 78: hoist.v1.WatchRolloutResponse.position:type_name -> hoist.v1.Position
-	50, // 79: hoist.v1.KillRolloutsRequest.write:type_name -> hoist.v1.WriteOptions
-	51, // 80: hoist.v1.KillRolloutsResponse.receipt:type_name -> hoist.v1.Receipt
-	50, // 81: hoist.v1.FreezeRequest.write:type_name -> hoist.v1.WriteOptions
-	50, // 82: hoist.v1.UnfreezeRequest.write:type_name -> hoist.v1.WriteOptions
-	13, // 83: hoist.v1.FreezeResponse.freeze:type_name -> hoist.v1.Freeze
-	51, // 84: hoist.v1.FreezeResponse.receipt:type_name -> hoist.v1.Receipt
-	21, // 85: hoist.v1.RolloutService.Start:input_type -> hoist.v1.StartRolloutRequest
-	26, // 86: hoist.v1.RolloutService.Get:input_type -> hoist.v1.GetRolloutRequest
-	34, // 87: hoist.v1.RolloutService.List:input_type -> hoist.v1.ListRolloutsRequest
-	36, // 88: hoist.v1.RolloutService.Move:input_type -> hoist.v1.MoveRolloutRequest
-	38, // 89: hoist.v1.RolloutService.Watch:input_type -> hoist.v1.WatchRolloutRequest
-	30, // 90: hoist.v1.RolloutService.History:input_type -> hoist.v1.RolloutHistoryRequest
-	40, // 91: hoist.v1.RolloutService.KillAll:input_type -> hoist.v1.KillRolloutsRequest
-	42, // 92: hoist.v1.RolloutService.Freeze:input_type -> hoist.v1.FreezeRequest
-	43, // 93: hoist.v1.RolloutService.Unfreeze:input_type -> hoist.v1.UnfreezeRequest
-	17, // 94: hoist.v1.RolloutService.SetBudget:input_type -> hoist.v1.SetBudgetRequest
-	19, // 95: hoist.v1.RolloutService.GetBudget:input_type -> hoist.v1.GetBudgetRequest
-	15, // 96: hoist.v1.RolloutService.ListMetricSources:input_type -> hoist.v1.ListMetricSourcesRequest
-	24, // 97: hoist.v1.RolloutService.Start:output_type -> hoist.v1.StartRolloutResponse
-	27, // 98: hoist.v1.RolloutService.Get:output_type -> hoist.v1.GetRolloutResponse
-	35, // 99: hoist.v1.RolloutService.List:output_type -> hoist.v1.ListRolloutsResponse
-	37, // 100: hoist.v1.RolloutService.Move:output_type -> hoist.v1.MoveRolloutResponse
-	39, // 101: hoist.v1.RolloutService.Watch:output_type -> hoist.v1.WatchRolloutResponse
-	31, // 102: hoist.v1.RolloutService.History:output_type -> hoist.v1.RolloutHistoryResponse
-	41, // 103: hoist.v1.RolloutService.KillAll:output_type -> hoist.v1.KillRolloutsResponse
-	44, // 104: hoist.v1.RolloutService.Freeze:output_type -> hoist.v1.FreezeResponse
-	44, // 105: hoist.v1.RolloutService.Unfreeze:output_type -> hoist.v1.FreezeResponse
-	18, // 106: hoist.v1.RolloutService.SetBudget:output_type -> hoist.v1.SetBudgetResponse
-	20, // 107: hoist.v1.RolloutService.GetBudget:output_type -> hoist.v1.GetBudgetResponse
-	16, // 108: hoist.v1.RolloutService.ListMetricSources:output_type -> hoist.v1.ListMetricSourcesResponse
-	97, // [97:109] is the sub-list for method output_type
-	85, // [85:97] is the sub-list for method input_type
-	85, // [85:85] is the sub-list for extension type_name
-	85, // [85:85] is the sub-list for extension extendee
-	0,  // [0:85] is the sub-list for field type_name
+	50, // 18: hoist.v1.Rollout.hold:type_name -> hoist.v1.Hold
+	47, // 19: hoist.v1.RolloutWait.by:type_name -> hoist.v1.Actor
+	46, // 20: hoist.v1.RolloutWait.since:type_name -> google.protobuf.Timestamp
+	46, // 21: hoist.v1.NoticeReceiver.dropped_at:type_name -> google.protobuf.Timestamp
+	46, // 22: hoist.v1.NoticeReceiver.failing_since:type_name -> google.protobuf.Timestamp
+	46, // 23: hoist.v1.RolloutRun.started:type_name -> google.protobuf.Timestamp
+	46, // 24: hoist.v1.RolloutRun.ended:type_name -> google.protobuf.Timestamp
+	47, // 25: hoist.v1.RolloutRun.overridden_by:type_name -> hoist.v1.Actor
+	6,  // 26: hoist.v1.RolloutRun.metrics:type_name -> hoist.v1.RolloutMetric
+	9,  // 27: hoist.v1.RolloutMetric.measurements:type_name -> hoist.v1.RolloutMeasurement
+	7,  // 28: hoist.v1.RolloutMetric.table:type_name -> hoist.v1.MetricTable
+	8,  // 29: hoist.v1.MetricTable.rows:type_name -> hoist.v1.MetricTableRow
+	46, // 30: hoist.v1.RolloutMeasurement.at:type_name -> google.protobuf.Timestamp
+	10, // 31: hoist.v1.RolloutMeasurement.result:type_name -> hoist.v1.MetricResult
+	10, // 32: hoist.v1.RolloutMeasurement.stable_result:type_name -> hoist.v1.MetricResult
+	46, // 33: hoist.v1.RolloutEvent.at:type_name -> google.protobuf.Timestamp
+	47, // 34: hoist.v1.RolloutEvent.actor:type_name -> hoist.v1.Actor
+	12, // 35: hoist.v1.RolloutEvent.evidence:type_name -> hoist.v1.RolloutEvidence
+	1,  // 36: hoist.v1.RolloutEvent.gates:type_name -> hoist.v1.RolloutGate
+	6,  // 37: hoist.v1.RolloutEvidence.metric:type_name -> hoist.v1.RolloutMetric
+	47, // 38: hoist.v1.Freeze.by:type_name -> hoist.v1.Actor
+	46, // 39: hoist.v1.Freeze.since:type_name -> google.protobuf.Timestamp
+	46, // 40: hoist.v1.Freeze.until:type_name -> google.protobuf.Timestamp
+	46, // 41: hoist.v1.Budget.at:type_name -> google.protobuf.Timestamp
+	14, // 42: hoist.v1.SetBudgetRequest.expected:type_name -> hoist.v1.Budget
+	51, // 43: hoist.v1.SetBudgetRequest.write:type_name -> hoist.v1.WriteOptions
+	14, // 44: hoist.v1.SetBudgetResponse.budget:type_name -> hoist.v1.Budget
+	52, // 45: hoist.v1.SetBudgetResponse.receipt:type_name -> hoist.v1.Receipt
+	53, // 46: hoist.v1.GetBudgetRequest.read:type_name -> hoist.v1.ReadOptions
+	14, // 47: hoist.v1.GetBudgetResponse.budget:type_name -> hoist.v1.Budget
+	13, // 48: hoist.v1.GetBudgetResponse.freezes:type_name -> hoist.v1.Freeze
+	54, // 49: hoist.v1.GetBudgetResponse.position:type_name -> hoist.v1.Position
+	22, // 50: hoist.v1.StartRolloutRequest.from_template:type_name -> hoist.v1.TemplateStart
+	51, // 51: hoist.v1.StartRolloutRequest.write:type_name -> hoist.v1.WriteOptions
+	49, // 52: hoist.v1.TemplateStart.value:type_name -> google.protobuf.Value
+	45, // 53: hoist.v1.TemplateStart.args:type_name -> hoist.v1.TemplateStart.ArgsEntry
+	10, // 54: hoist.v1.RolloutProbe.result:type_name -> hoist.v1.MetricResult
+	10, // 55: hoist.v1.RolloutProbe.stable_result:type_name -> hoist.v1.MetricResult
+	0,  // 56: hoist.v1.StartRolloutResponse.rollout:type_name -> hoist.v1.Rollout
+	23, // 57: hoist.v1.StartRolloutResponse.probes:type_name -> hoist.v1.RolloutProbe
+	25, // 58: hoist.v1.StartRolloutResponse.overview:type_name -> hoist.v1.RolloutOverview
+	52, // 59: hoist.v1.StartRolloutResponse.receipt:type_name -> hoist.v1.Receipt
+	53, // 60: hoist.v1.GetRolloutRequest.read:type_name -> hoist.v1.ReadOptions
+	0,  // 61: hoist.v1.GetRolloutResponse.rollout:type_name -> hoist.v1.Rollout
+	28, // 62: hoist.v1.GetRolloutResponse.series:type_name -> hoist.v1.MetricSeries
+	54, // 63: hoist.v1.GetRolloutResponse.position:type_name -> hoist.v1.Position
+	29, // 64: hoist.v1.MetricSeries.points:type_name -> hoist.v1.SeriesPoint
+	9,  // 65: hoist.v1.SeriesPoint.measurement:type_name -> hoist.v1.RolloutMeasurement
+	53, // 66: hoist.v1.RolloutHistoryRequest.read:type_name -> hoist.v1.ReadOptions
+	32, // 67: hoist.v1.RolloutHistoryResponse.rows:type_name -> hoist.v1.RolloutHistoryRow
+	54, // 68: hoist.v1.RolloutHistoryResponse.position:type_name -> hoist.v1.Position
+	55, // 69: hoist.v1.RolloutHistoryRow.row:type_name -> hoist.v1.AuditRow
+	33, // 70: hoist.v1.RolloutHistoryRow.measurements:type_name -> hoist.v1.NamedMeasurement
+	9,  // 71: hoist.v1.NamedMeasurement.measurement:type_name -> hoist.v1.RolloutMeasurement
+	53, // 72: hoist.v1.ListRolloutsRequest.read:type_name -> hoist.v1.ReadOptions
+	0,  // 73: hoist.v1.ListRolloutsResponse.rollouts:type_name -> hoist.v1.Rollout
+	54, // 74: hoist.v1.ListRolloutsResponse.position:type_name -> hoist.v1.Position
+	51, // 75: hoist.v1.MoveRolloutRequest.write:type_name -> hoist.v1.WriteOptions
+	0,  // 76: hoist.v1.MoveRolloutResponse.rollout:type_name -> hoist.v1.Rollout
+	52, // 77: hoist.v1.MoveRolloutResponse.receipt:type_name -> hoist.v1.Receipt
+	0,  // 78: hoist.v1.WatchRolloutResponse.rollout:type_name -> hoist.v1.Rollout
+	54, // 79: hoist.v1.WatchRolloutResponse.position:type_name -> hoist.v1.Position
+	51, // 80: hoist.v1.KillRolloutsRequest.write:type_name -> hoist.v1.WriteOptions
+	52, // 81: hoist.v1.KillRolloutsResponse.receipt:type_name -> hoist.v1.Receipt
+	51, // 82: hoist.v1.FreezeRequest.write:type_name -> hoist.v1.WriteOptions
+	51, // 83: hoist.v1.UnfreezeRequest.write:type_name -> hoist.v1.WriteOptions
+	13, // 84: hoist.v1.FreezeResponse.freeze:type_name -> hoist.v1.Freeze
+	52, // 85: hoist.v1.FreezeResponse.receipt:type_name -> hoist.v1.Receipt
+	21, // 86: hoist.v1.RolloutService.Start:input_type -> hoist.v1.StartRolloutRequest
+	26, // 87: hoist.v1.RolloutService.Get:input_type -> hoist.v1.GetRolloutRequest
+	34, // 88: hoist.v1.RolloutService.List:input_type -> hoist.v1.ListRolloutsRequest
+	36, // 89: hoist.v1.RolloutService.Move:input_type -> hoist.v1.MoveRolloutRequest
+	38, // 90: hoist.v1.RolloutService.Watch:input_type -> hoist.v1.WatchRolloutRequest
+	30, // 91: hoist.v1.RolloutService.History:input_type -> hoist.v1.RolloutHistoryRequest
+	40, // 92: hoist.v1.RolloutService.KillAll:input_type -> hoist.v1.KillRolloutsRequest
+	42, // 93: hoist.v1.RolloutService.Freeze:input_type -> hoist.v1.FreezeRequest
+	43, // 94: hoist.v1.RolloutService.Unfreeze:input_type -> hoist.v1.UnfreezeRequest
+	17, // 95: hoist.v1.RolloutService.SetBudget:input_type -> hoist.v1.SetBudgetRequest
+	19, // 96: hoist.v1.RolloutService.GetBudget:input_type -> hoist.v1.GetBudgetRequest
+	15, // 97: hoist.v1.RolloutService.ListMetricSources:input_type -> hoist.v1.ListMetricSourcesRequest
+	24, // 98: hoist.v1.RolloutService.Start:output_type -> hoist.v1.StartRolloutResponse
+	27, // 99: hoist.v1.RolloutService.Get:output_type -> hoist.v1.GetRolloutResponse
+	35, // 100: hoist.v1.RolloutService.List:output_type -> hoist.v1.ListRolloutsResponse
+	37, // 101: hoist.v1.RolloutService.Move:output_type -> hoist.v1.MoveRolloutResponse
+	39, // 102: hoist.v1.RolloutService.Watch:output_type -> hoist.v1.WatchRolloutResponse
+	31, // 103: hoist.v1.RolloutService.History:output_type -> hoist.v1.RolloutHistoryResponse
+	41, // 104: hoist.v1.RolloutService.KillAll:output_type -> hoist.v1.KillRolloutsResponse
+	44, // 105: hoist.v1.RolloutService.Freeze:output_type -> hoist.v1.FreezeResponse
+	44, // 106: hoist.v1.RolloutService.Unfreeze:output_type -> hoist.v1.FreezeResponse
+	18, // 107: hoist.v1.RolloutService.SetBudget:output_type -> hoist.v1.SetBudgetResponse
+	20, // 108: hoist.v1.RolloutService.GetBudget:output_type -> hoist.v1.GetBudgetResponse
+	16, // 109: hoist.v1.RolloutService.ListMetricSources:output_type -> hoist.v1.ListMetricSourcesResponse
+	98, // [98:110] is the sub-list for method output_type
+	86, // [86:98] is the sub-list for method input_type
+	86, // [86:86] is the sub-list for extension type_name
+	86, // [86:86] is the sub-list for extension extendee
+	0,  // [0:86] is the sub-list for field type_name
 }
 
 func init() { file_hoist_v1_rollout_proto_init() }

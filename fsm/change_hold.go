@@ -133,12 +133,29 @@ func (ct *changeTransition) moveHoldToStartTime() {
 	c.Hold = hold.WithNextReminder(ct.draft.state.now)
 }
 
+// storePlanChoice stores whether the request keeps the plans of its flags. No other action may choose that, because no approver would see
+// the choice.
+func (ct *changeTransition) storePlanChoice() {
+	isChosen := ct.draft.proposal.KeepsPlans
+	switch ct.action {
+	case ChangeActionOpen, ChangeActionEdit: // the choice was made for the earlier content
+		ct.change.KeepsPlans = isChosen
+	case ChangeActionApprove:
+		if isChosen && !ct.change.KeepsPlans {
+			ct.change.KeepsPlans, ct.noop = true, false
+		}
+	}
+}
+
 // ResumeChange ends the hold of a change request or promotion. If that has its approvals and its start time lies ahead, it is scheduled
 // again. The command counts as an edit of the environment, so a protected environment accepts it only in another request.
 type ResumeChange struct {
 	model.Scope
 	ID   string `json:"id"`
 	Stop uint64 `json:"stop"` // revision of the newest stop that the author has seen
+
+	// RunsIfOverdue also schedules the request if its start time has passed, so that it runs at once, in the order of the planned times.
+	RunsIfOverdue bool `json:"runsIfOverdue,omitzero"`
 }
 
 var resumeChangeDescriptor = commandDescriptor{
@@ -182,6 +199,9 @@ func (c ResumeChange) apply(d *draft) error {
 	ct.change.Hold.IsResumed = true
 	if ct.change.Status == ChangeApproved {
 		ct.markApproved()
+		if c.RunsIfOverdue && ct.change.StartAt != 0 && ct.mayStartByItself() {
+			ct.setScheduled(ct.change.StartAt)
+		}
 	}
 	ct.commit()
 	d.otherDataChanged = true

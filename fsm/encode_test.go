@@ -205,7 +205,6 @@ func TestDecodeProposal_RejectsUnknownAndTruncatedEncodings(t *testing.T) {
 	}{
 		"only a version": {valid[:1], "unknown version"},
 		"newer version":  {append([]byte{2}, valid[1:]...), "unknown version"},
-		"unknown field":  {append([]byte{1, 1 << 7}, valid[2:]...), "flag bits"},
 		"truncated":      {valid[:len(valid)-1], "truncated"},
 
 		"malformed verdict":           {bytes.Replace(withVerdict, []byte("{"), []byte("["), 1), "invalid verdict"},

@@ -92,7 +92,7 @@ func (p *stopPlay) takenVariants() []string {
 			variants = append(variants, v.Key)
 		}
 	} else {
-		variants = append(variants, p.lostVariants()...)
+		variants = append(variants, p.lostVariants(p.left())...)
 	}
 	return slices.DeleteFunc(variants, func(variant string) bool { return variant == "" || flagrule.HasOffValue(flag, variant) })
 }
@@ -118,13 +118,14 @@ func (v *EnvironmentView) hasHistoryOf(flag string) bool {
 	return true
 }
 
-// lostVariants returns the variants that the write has taken from any user who is not listed by key. Earlier kills are ignored.
-func (p *stopPlay) lostVariants() []string {
+// lostVariants returns the variants that any user who is not listed by key had before the write, and lacks in a state. Earlier kills are
+// ignored.
+func (p *stopPlay) lostVariants(left playState) []string {
 	before := servedDefinitions{
 		playState{view: p.write.Before},
 		func(_ string, s FlagState) *evaluator.Flag { return s.withoutTargets().apartFromKills(true) },
 	}
-	after := servedDefinitions{p.left(), func(key string, s FlagState) *evaluator.Flag {
+	after := servedDefinitions{left, func(key string, s FlagState) *evaluator.Flag {
 		if model.Killed(s.Overrides) && !model.Killed(p.write.Before.Flag(key).Overrides) {
 			return model.Effective(s.Definition, s.Overrides)
 		}

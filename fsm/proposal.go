@@ -29,6 +29,10 @@ type Proposal struct {
 	// Baselines holds measurements of a requested guard's metrics from just before the write, by name. Since state version 7.
 	Baselines map[string]model.Measurement
 
+	// KeepsPlans lets the plans of a flag continue if the write takes the feature only by removing or narrowing rules. A request stores it
+	// in [Change.KeepsPlans]. Since state version 14.
+	KeepsPlans bool
+
 	Verdict *verdict.Change // since state version 7; the leader sets it for an action on a change request; see change_verdict.go
 
 	valueVerdict *valueVerdict // since state version 4; set by State.SubmitValidated
@@ -72,6 +76,7 @@ const (
 	proposalHasVerdict
 	proposalHasChangeVerdict
 	proposalHasBaselines
+	proposalKeepsPlans // the last bit; a further field needs a new proposalVersion
 )
 
 // Encode returns the data of a log entry: a version byte, presence bits, then length-prefixed fields.
@@ -98,6 +103,9 @@ func (p *Proposal) Encode() []byte {
 	}
 	if len(p.Baselines) > 0 {
 		bits |= proposalHasBaselines
+	}
+	if p.KeepsPlans {
+		bits |= proposalKeepsPlans
 	}
 	b = append(b, proposalVersion, bits)
 	fields := []string{p.RequestID, p.Actor.Kind, p.Actor.ID, p.Actor.Email, p.Actor.Token, p.Actor.Owner, p.Correlation, p.Comment}
@@ -136,11 +144,12 @@ func appendGuardOptions(b []byte, o *model.GuardOptions) []byte {
 
 // DecodeProposal decodes the output of Encode. The result's Command aliases data.
 func DecodeProposal(data []byte) (*Proposal, error) {
-	if len(data) < 2 || data[0] != proposalVersion || data[1] >= proposalHasBaselines<<1 {
-		return nil, errors.New("proposal: unknown version or flag bits")
+	if len(data) < 2 || data[0] != proposalVersion {
+		return nil, errors.New("proposal: unknown version")
 	}
 	bits, r := data[1], recordReader{Rest: data[2:]}
 	p := &Proposal{RequestID: r.Text(), Actor: r.Actor(), Correlation: r.Text(), Comment: r.Text(), At: r.Varint()}
+	p.KeepsPlans = bits&proposalKeepsPlans != 0
 	if bits&proposalHasTerm != 0 {
 		p.ControllerTerm = r.Uvarint()
 	}

@@ -181,7 +181,7 @@ type WriteOptions struct {
 	NamedPaths []string `protobuf:"bytes,17,rep,name=named_paths,json=namedPaths,proto3" json:"named_paths,omitempty"`
 	// The title of a write that start_at schedules without a review, in place of the comment.
 	ScheduledTitle string `protobuf:"bytes,18,opt,name=scheduled_title,json=scheduledTitle,proto3" json:"scheduled_title,omitempty"`
-	// With change_title or change_id: the last approval applies the request, as if it were scheduled for that moment. A request that needs
+	// With change_title or change_id: the last approval applies the request, with all checks of an apply. A request that needs
 	// no approval is applied at once. Later edits keep the mark, unless they set a start time.
 	AutoApply bool `protobuf:"varint,19,opt,name=auto_apply,json=autoApply,proto3" json:"auto_apply,omitempty"`
 	// Guards the write for this duration, such as 15m (see GuardService). "off" overrides the default of the policy. A change request or
@@ -195,7 +195,12 @@ type WriteOptions struct {
 	Confirmed bool `protobuf:"varint,32,opt,name=confirmed,proto3" json:"confirmed,omitempty"`
 	// Leaves the effect out of the receipt, and the changes out of the response to an apply. That saves time on a write of many flags.
 	// Warnings are still returned.
-	OmitEffect    bool `protobuf:"varint,33,opt,name=omit_effect,json=omitEffect,proto3" json:"omit_effect,omitempty"`
+	OmitEffect bool `protobuf:"varint,33,opt,name=omit_effect,json=omitEffect,proto3" json:"omit_effect,omitempty"`
+	// What happens to the plans of a flag whose only loss is a removed or narrowed rule: true lets them continue, and false holds them. A
+	// direct write that would hold such a plan needs this option or confirmed, and is otherwise rejected with the problem code
+	// "holds-plans". An apply, a promotion, a change request and an operator's write with a comment hold the plans by default. A request or
+	// promotion stores true when it is opened, edited or approved.
+	KeepPlans     *bool `protobuf:"varint,34,opt,name=keep_plans,json=keepPlans,proto3,oneof" json:"keep_plans,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -331,6 +336,13 @@ func (x *WriteOptions) GetConfirmed() bool {
 func (x *WriteOptions) GetOmitEffect() bool {
 	if x != nil {
 		return x.OmitEffect
+	}
+	return false
+}
+
+func (x *WriteOptions) GetKeepPlans() bool {
+	if x != nil && x.KeepPlans != nil {
+		return *x.KeepPlans
 	}
 	return false
 }
@@ -1525,7 +1537,7 @@ const file_hoist_v1_common_proto_rawDesc = "" +
 	"\vReadOptions\x12!\n" +
 	"\fmin_revision\x18\x01 \x01(\x04R\vminRevision\x12\x14\n" +
 	"\x05epoch\x18\x02 \x01(\tR\x05epoch\x127\n" +
-	"\vconsistency\x18\x03 \x01(\x0e2\x15.hoist.v1.ConsistencyR\vconsistency\"\x8f\x04\n" +
+	"\vconsistency\x18\x03 \x01(\x0e2\x15.hoist.v1.ConsistencyR\vconsistency\"\xc2\x04\n" +
 	"\fWriteOptions\x12\x1d\n" +
 	"\n" +
 	"request_id\x18\x01 \x01(\tR\trequestId\x120\n" +
@@ -1545,8 +1557,11 @@ const file_hoist_v1_common_proto_rawDesc = "" +
 	"\x0eguard_template\x18\x1f \x01(\tR\rguardTemplate\x12\x1c\n" +
 	"\tconfirmed\x18  \x01(\bR\tconfirmed\x12\x1f\n" +
 	"\vomit_effect\x18! \x01(\bR\n" +
-	"omitEffectB\x14\n" +
-	"\x12_expected_revision\"S\n" +
+	"omitEffect\x12\"\n" +
+	"\n" +
+	"keep_plans\x18\" \x01(\bH\x01R\tkeepPlans\x88\x01\x01B\x14\n" +
+	"\x12_expected_revisionB\r\n" +
+	"\v_keep_plans\"S\n" +
 	"\bPosition\x12\x14\n" +
 	"\x05epoch\x18\x01 \x01(\tR\x05epoch\x12\x1a\n" +
 	"\brevision\x18\x02 \x01(\x04R\brevision\x12\x15\n" +

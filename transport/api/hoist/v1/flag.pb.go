@@ -2065,7 +2065,9 @@ type SetEnabledRequest struct {
 	Key         string                 `protobuf:"bytes,2,opt,name=key,proto3" json:"key,omitempty"`
 	Enabled     bool                   `protobuf:"varint,3,opt,name=enabled,proto3" json:"enabled,omitempty"`
 	// Instead of key: enables or disables several flags atomically.
-	Keys          []string      `protobuf:"bytes,4,rep,name=keys,proto3" json:"keys,omitempty"`
+	Keys []string `protobuf:"bytes,4,rep,name=keys,proto3" json:"keys,omitempty"`
+	// With enabled: the same write resumes the plans that the disable holds, unless another stop holds them too.
+	Resume        bool          `protobuf:"varint,5,opt,name=resume,proto3" json:"resume,omitempty"`
 	Write         *WriteOptions `protobuf:"bytes,15,opt,name=write,proto3" json:"write,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -2127,6 +2129,13 @@ func (x *SetEnabledRequest) GetKeys() []string {
 		return x.Keys
 	}
 	return nil
+}
+
+func (x *SetEnabledRequest) GetResume() bool {
+	if x != nil {
+		return x.Resume
+	}
+	return false
 }
 
 func (x *SetEnabledRequest) GetWrite() *WriteOptions {
@@ -2389,9 +2398,11 @@ type UnkillRequest struct {
 	Environment string                 `protobuf:"bytes,1,opt,name=environment,proto3" json:"environment,omitempty"`
 	Key         string                 `protobuf:"bytes,2,opt,name=key,proto3" json:"key,omitempty"`
 	// Unkills several flags atomically, selected by keys, by tag, or all.
-	Keys          []string      `protobuf:"bytes,4,rep,name=keys,proto3" json:"keys,omitempty"`
-	Tag           string        `protobuf:"bytes,5,opt,name=tag,proto3" json:"tag,omitempty"`
-	All           bool          `protobuf:"varint,6,opt,name=all,proto3" json:"all,omitempty"`
+	Keys []string `protobuf:"bytes,4,rep,name=keys,proto3" json:"keys,omitempty"`
+	Tag  string   `protobuf:"bytes,5,opt,name=tag,proto3" json:"tag,omitempty"`
+	All  bool     `protobuf:"varint,6,opt,name=all,proto3" json:"all,omitempty"`
+	// The same write resumes the plans that the kills hold, unless another stop holds them too.
+	Resume        bool          `protobuf:"varint,7,opt,name=resume,proto3" json:"resume,omitempty"`
 	Write         *WriteOptions `protobuf:"bytes,15,opt,name=write,proto3" json:"write,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -2458,6 +2469,13 @@ func (x *UnkillRequest) GetTag() string {
 func (x *UnkillRequest) GetAll() bool {
 	if x != nil {
 		return x.All
+	}
+	return false
+}
+
+func (x *UnkillRequest) GetResume() bool {
+	if x != nil {
+		return x.Resume
 	}
 	return false
 }
@@ -3336,12 +3354,13 @@ const file_hoist_v1_flag_proto_rawDesc = "" +
 	"\x05write\x18\x0f \x01(\v2\x16.hoist.v1.WriteOptionsR\x05write\"I\n" +
 	"\tTargetEnd\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12*\n" +
-	"\x02at\x18\x02 \x01(\v2\x1a.google.protobuf.TimestampR\x02at\"\xa3\x01\n" +
+	"\x02at\x18\x02 \x01(\v2\x1a.google.protobuf.TimestampR\x02at\"\xbb\x01\n" +
 	"\x11SetEnabledRequest\x12 \n" +
 	"\venvironment\x18\x01 \x01(\tR\venvironment\x12\x10\n" +
 	"\x03key\x18\x02 \x01(\tR\x03key\x12\x18\n" +
 	"\aenabled\x18\x03 \x01(\bR\aenabled\x12\x12\n" +
-	"\x04keys\x18\x04 \x03(\tR\x04keys\x12,\n" +
+	"\x04keys\x18\x04 \x03(\tR\x04keys\x12\x16\n" +
+	"\x06resume\x18\x05 \x01(\bR\x06resume\x12,\n" +
 	"\x05write\x18\x0f \x01(\v2\x16.hoist.v1.WriteOptionsR\x05write\"\x92\x01\n" +
 	"\x12SetArchivedRequest\x12 \n" +
 	"\venvironment\x18\x01 \x01(\tR\venvironment\x12\x10\n" +
@@ -3362,13 +3381,14 @@ const file_hoist_v1_flag_proto_rawDesc = "" +
 	"\x03tag\x18\x05 \x01(\tR\x03tag\x12\x10\n" +
 	"\x03all\x18\x06 \x01(\bR\x03all\x12\x16\n" +
 	"\x06update\x18\a \x01(\bR\x06update\x12,\n" +
-	"\x05write\x18\x0f \x01(\v2\x16.hoist.v1.WriteOptionsR\x05write\"\xa9\x01\n" +
+	"\x05write\x18\x0f \x01(\v2\x16.hoist.v1.WriteOptionsR\x05write\"\xc1\x01\n" +
 	"\rUnkillRequest\x12 \n" +
 	"\venvironment\x18\x01 \x01(\tR\venvironment\x12\x10\n" +
 	"\x03key\x18\x02 \x01(\tR\x03key\x12\x12\n" +
 	"\x04keys\x18\x04 \x03(\tR\x04keys\x12\x10\n" +
 	"\x03tag\x18\x05 \x01(\tR\x03tag\x12\x10\n" +
-	"\x03all\x18\x06 \x01(\bR\x03all\x12,\n" +
+	"\x03all\x18\x06 \x01(\bR\x03all\x12\x16\n" +
+	"\x06resume\x18\a \x01(\bR\x06resume\x12,\n" +
 	"\x05write\x18\x0f \x01(\v2\x16.hoist.v1.WriteOptionsR\x05write\"u\n" +
 	"\x11DeleteFlagRequest\x12 \n" +
 	"\venvironment\x18\x01 \x01(\tR\venvironment\x12\x10\n" +

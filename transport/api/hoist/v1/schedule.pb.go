@@ -785,7 +785,7 @@ type ScheduleRequest struct {
 	state       protoimpl.MessageState `protogen:"open.v1"`
 	Environment string                 `protobuf:"bytes,1,opt,name=environment,proto3" json:"environment,omitempty"`
 	Id          string                 `protobuf:"bytes,2,opt,name=id,proto3" json:"id,omitempty"`
-	// Instead of id: several schedules, which change atomically. The response has the first.
+	// Instead of id: several schedules, or for Resume plans of any kind, which change atomically. The response has the first schedule.
 	Ids           []string      `protobuf:"bytes,3,rep,name=ids,proto3" json:"ids,omitempty"`
 	Write         *WriteOptions `protobuf:"bytes,15,opt,name=write,proto3" json:"write,omitempty"`
 	unknownFields protoimpl.UnknownFields

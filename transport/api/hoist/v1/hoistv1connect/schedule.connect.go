@@ -54,7 +54,7 @@ type ScheduleServiceClient interface {
 	List(context.Context, *v1.ListSchedulesRequest) (*v1.ListSchedulesResponse, error)
 	Get(context.Context, *v1.GetScheduleRequest) (*v1.Schedule, error)
 	Pause(context.Context, *v1.ScheduleRequest) (*v1.ScheduleReceipt, error)
-	// Resume resumes paused or held schedules, or one held change request, promotion or rollout.
+	// Resume resumes paused or held schedules, change requests, promotions and rollouts, in one write.
 	Resume(context.Context, *v1.ScheduleRequest) (*v1.ScheduleReceipt, error)
 	// Delete removes the schedule. The flag serves its definition again.
 	Delete(context.Context, *v1.ScheduleRequest) (*v1.ScheduleReceipt, error)
@@ -181,7 +181,7 @@ type ScheduleServiceHandler interface {
 	List(context.Context, *v1.ListSchedulesRequest) (*v1.ListSchedulesResponse, error)
 	Get(context.Context, *v1.GetScheduleRequest) (*v1.Schedule, error)
 	Pause(context.Context, *v1.ScheduleRequest) (*v1.ScheduleReceipt, error)
-	// Resume resumes paused or held schedules, or one held change request, promotion or rollout.
+	// Resume resumes paused or held schedules, change requests, promotions and rollouts, in one write.
 	Resume(context.Context, *v1.ScheduleRequest) (*v1.ScheduleReceipt, error)
 	// Delete removes the schedule. The flag serves its definition again.
 	Delete(context.Context, *v1.ScheduleRequest) (*v1.ScheduleReceipt, error)

@@ -232,7 +232,7 @@ func skipReason(state *fsm.State, row *model.Audit) string {
 		}
 		for _, run := range x.Progress.Runs {
 			if run.Revision == row.Index && run.Skipped > 0 {
-				return safetext.Clip("schedule " + x.Schedule.ID + " was skipped: " + fsm.Reword(run.Why)) + plannedBy(x.By)
+				return safetext.Clip("schedule "+x.Schedule.ID+" was skipped: "+fsm.Reword(run.Why)) + plannedBy(x.By)
 			}
 		}
 	}

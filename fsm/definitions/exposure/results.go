@@ -30,7 +30,7 @@ type Translator struct {
 // FlagDiagram is what a flag serves.
 type FlagDiagram struct {
 	Results Diagram
-	off     Diagram         // the result of its off variant, if it has one
+	Off     Diagram         // the result of its off variant, if it has one
 	flag    *evaluator.Flag // nil unless it can meet a prerequisite
 
 	Variants []evaluator.Variant // a config has one, without a key
@@ -87,7 +87,7 @@ func (t *Translator) evaluate(f *evaluator.Flag) FlagDiagram {
 	case f.Kind == evaluator.KindConfig:
 		return FlagDiagram{Results: t.Result("", f.Value), Variants: []evaluator.Variant{{Value: f.Value}}}
 	case !f.Enabled:
-		return FlagDiagram{Results: t.variant(f, f.Off), off: t.variant(f, f.Off), Variants: f.Variants}
+		return FlagDiagram{Results: t.variant(f, f.Off), Off: t.variant(f, f.Off), Variants: f.Variants}
 	}
 	f = f.WithRanges(nil)
 	var decisions []Diagram
@@ -101,7 +101,7 @@ func (t *Translator) evaluate(f *evaluator.Flag) FlagDiagram {
 	}
 	d := FlagDiagram{
 		Results:  t.First(append(decisions, t.serve(f, "", *f.Default), fallback)),
-		off:      t.variant(f, f.Off),
+		Off:      t.variant(f, f.Off),
 		Variants: f.Variants,
 	}
 	if f.Default.Label != evaluator.LabelKill {
@@ -133,7 +133,7 @@ func (t *Translator) variant(f *evaluator.Flag, key string) Diagram {
 // its attribute.
 func (t *Translator) OffResults(key string) Diagram {
 	d := t.TranslateFlag(key)
-	return t.Combine(OrElse, t.Combine(Agreeing, d.Results, d.off), t.Combine(Agreeing, d.Results, t.Result("", nil)))
+	return t.Combine(OrElse, t.Combine(Agreeing, d.Results, d.Off), t.Combine(Agreeing, d.Results, t.Result("", nil)))
 }
 
 // serves returns the condition that a flag is enabled, and serves a selected variant.

@@ -3,6 +3,8 @@ package coverage_test
 import (
 	"fmt"
 	"math/rand/v2"
+	"slices"
+	"strings"
 	"testing"
 	"time"
 
@@ -72,6 +74,16 @@ func results(t *testing.T, n *node, id string) (before, after []string) {
 	return before, after
 }
 
+// onlyMovesUsersOff reports whether two lists of results differ, and only by users who get the off variant in the second.
+func onlyMovesUsersOff(before, after []string) bool {
+	for i := range after {
+		if before[i] != after[i] && !strings.HasSuffix(after[i], ": off") {
+			return false
+		}
+	}
+	return !slices.Equal(before, after)
+}
+
 func TestUncovered_MissesNoUser(t *testing.T) {
 	kept, lost := 0, 0
 	for _, seed := range proptest.Seeds(t, 300) {
@@ -89,7 +101,8 @@ func TestUncovered_MissesNoUser(t *testing.T) {
 		id := n.approved(time.Time{}, request)
 		require.Empty(t, n.effect(id).Uncovered(), "seed %d", seed)
 		require.NotEmpty(t, n.request(id).Shown.Approved[0].Rows, "seed %d", seed)
-		_, shown := results(t, n, id)
+		stored, shown := results(t, n, id)
+		wasReduction := onlyMovesUsersOff(stored, shown)
 		if n.propose(author, g.write(items[1])) != nil {
 			continue
 		}
@@ -98,6 +111,9 @@ func TestUncovered_MissesNoUser(t *testing.T) {
 			continue
 		}
 		before, after := results(t, n, id)
+		if wasReduction && onlyMovesUsersOff(before, after) {
+			continue // the approval of a reduction covers further users
+		}
 		changes := 0
 		for i := range after {
 			if before[i] != after[i] {

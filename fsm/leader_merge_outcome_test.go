@@ -264,25 +264,6 @@ func TestMergeFiles_KeepsARevertUntilTheFilesGiveNothingNew(t *testing.T) {
 	}
 }
 
-func TestMergeFiles_LeavesOutACutThatWouldWriteNothing(t *testing.T) {
-	for commit, leftOut := range map[string]string{
-		"f 20%":            "f",
-		"f 20% staff:100%": "", // an export
-		"f 10%":            "",
-		"f 50% described":  "",
-	} {
-		p := newEmptyPromoter(t, fsm.StateVersion)
-		p.applyFiles("f 50%", drift.Options{})
-		p.writeDirectly(staging, "f 20% staff:100%")
-		start := model.Instant(p.now + 2)
-		schedule := &model.Schedule{Flag: "f", Action: model.ActionPercentage, Variant: "on", Weight: 80_000, Start: start}
-		p.mustApply(fsm.PutSchedule{Scope: staging, Schedule: schedule})
-		p.submit(fsm.AdvanceSchedule{Scope: staging, Flag: "f", ID: p.envAt(staging).Overrides("f")[0].Schedule.ID})
-		require.Equal(t, "100 80 80", p.servedByPlan())
-		require.ElementsMatch(t, strings.Fields(leftOut), p.applyFiles(commit, drift.Options{}), commit)
-	}
-}
-
 func TestPromotion_DisablesAFlagThatARolloutControls(t *testing.T) {
 	for _, version := range []int{stateversion.PromotedDisables - 1, stateversion.PromotedDisables} {
 		p := newEmptyPromoter(t, version)

@@ -95,6 +95,11 @@ func (tr *editTranscript) perform(verb string, n []int) error {
 		return err
 	case "commit":
 		return tr.commit(manifestOfFlags(tr.payAt(n[0])))
+	case "commit-export":
+		files := manifestOfFlags(tr.payAt(n[0]))
+		files.ExportMarks = []*hoistv1.ExportMark{{Epoch: tr.state().Epoch(), Tenant: dev.Tenant, Environment: dev.Environment,
+			Revision: tr.state().Index(), Items: []string{"flag/pay"}}}
+		return tr.commit(files)
 	case "commit-two":
 		return tr.commit(manifestOfFlags(tr.payAt(n[0]), flagServing(tr.t, "other", "on")))
 	case "commit-disabled":
@@ -143,6 +148,10 @@ func (tr *editTranscript) perform(verb string, n []int) error {
 		return err
 	case "enable-at":
 		_, err := tr.Schedules.Create(ctx, req, dev, &operations.ScheduleRequest{Flag: "pay", Action: "ENABLE", Start: tr.at(n[0])})
+		return err
+	case "enable-window":
+		_, err := tr.Schedules.Create(ctx, req, dev,
+			&operations.ScheduleRequest{Flag: "pay", Action: "ENABLE", Start: tr.at(n[0]), End: tr.at(n[1])})
 		return err
 	case "resume":
 		_, err := tr.Schedules.Resume(ctx, req, dev, tr.state().HeldPlans(tr.env(dev))[0].ID)
@@ -257,6 +266,8 @@ func TestEditUnderOverride_ACutTakesEffectAndRaisesNothing(t *testing.T) {
 		"planned before the raise":   "once 60 1; plan 20 4; wait 2; serves 60; wait 5; serves 20",
 		"planned under a ramp":       "commit-ramp 50 -1 100 9; plan 0 4; wait 10; serves 0; held 1",
 		"by a commit":                "commit 40; window 100 1 5; wait 2; commit 20; serves 20; held 1; wait 6; serves 20",
+		"by a commit of the drift":   "commit 50; set 20; once 80 1; wait 2; commit 20; serves 20; held 1; resume; commit 20; serves 80",
+		"by a disable of the drift":  "commit 50; disable; enable-window 1 5; wait 2; serves 50; commit-disabled 50; serves 0",
 		"by a disabled definition":   "disable; set 100; enable-at 1; wait 2; serves 100; put-disabled; serves 0",
 		"of a killed flag":           "once 60 1; wait 2; kill; set 20; unkill; serves 20",
 	})
@@ -273,6 +284,7 @@ func TestEditUnderOverride_ARaiseReachesItsUsers(t *testing.T) {
 		"against a scheduled end":   "set 100; once 0 1; wait 2; serves 0; set 100; serves 100",
 		"when a window ends":        "window 20 1 5; wait 2; set 60; serves 20; wait 6; serves 60",
 		"by a commit in a window":   "commit 10; window 100 1 5; wait 2; commit 20; serves 100; wait 6; serves 20",
+		"an export of the drift":    "commit 50; set 20; once 80 1; wait 2; commit-export 20; serves 80",
 		"an unchanged commit":       "commit 0; once 60 1; wait 2; commit 0; serves 60",
 	})
 }
@@ -288,7 +300,21 @@ func TestEditUnderOverride_AHiddenEditFails(t *testing.T) {
 		"unless it is disabled":      "rollout 50; disable; set 0",
 		"an overtaken request":       "once 60 1; request 20; wait 2; apply ! hoist flag schedule delete; serves 60",
 		"the stored definition":      "once 60 1; request-stored; wait 2; request-stored ! hoist flag schedule delete; request 0; apply; serves 0",
+		"above a killed flag's cut":  "commit 0; once 60 1; wait 2; set 0; kill; commit 100 ! hoist flag schedule resume; unkill; serves 0",
 		"an ambiguous plan":          "window 100 1 5; plan 20 3 ! a cut or a raise; plan 20 6; wait 7; serves 20",
+	})
+}
+
+func TestEditUnderOverride_ADisabledDefinitionReleasesNothing(t *testing.T) {
+	t.Parallel()
+	const enabled = "commit-disabled 20; enable-window 1 5; wait 2; "
+	runEditTranscripts(t, fsm.StateVersion, map[string]string{
+		"a raise":          enabled + "commit-disabled 60 ! enable it in the same edit; serves 20",
+		"that enables it":  enabled + "commit 60; serves 60; wait 6; serves 60",
+		"after the window": enabled + "wait 6; commit-disabled 60; serves 0; enable; serves 60",
+		"a reduction":      enabled + "commit-disabled 10; serves 10",
+		"unchanged":        enabled + "commit-disabled 20; serves 20",
+		"by a command":     enabled + "set 60; serves 60",
 	})
 }
 
@@ -309,6 +335,7 @@ func TestEditUnderOverride_BeforeTheUpgradeIsFinal(t *testing.T) {
 	t.Parallel()
 	runEditTranscripts(t, stateversion.ServedCuts-1, map[string]string{
 		"a cut runs":       "once 60 1; wait 2; set 20; serves 20",
+		"a repeated cut":   "commit 50; set 20; once 80 1; wait 2; commit 20; serves 20",
 		"a restore":        "set 20; plan 60 4; backup; set 10; restore; wait 5; serves 10",
 		"a raise":          "once 60 1; wait 2; set 100 ! hoist cluster finalize",
 		"a postponed ramp": "commit-ramp 50 -1 100 4; set 10; commit-ramp 50 -1 100 6 ! hoist cluster finalize; serves 10",

@@ -116,9 +116,13 @@ func tokenChanges(before, after *Token) string {
 			Action       model.TriggerAction   `json:"action,omitempty"`
 			Flags        []string              `json:"flags,omitempty"`
 			Expires      string                `json:"expires,omitempty"`
+
+			Reviewed           bool              `json:"reviewed,omitzero"`
+			AllowsUnknownUsers bool              `json:"allowsUnknownUsers,omitzero"`
+			Logins             map[string]string `json:"logins,omitempty"`
 		}{
 			t.Owner, t.Kind.DisplayName(), t.Name, t.Role, t.Roles, t.ScopedRoles, t.Environments, t.Everywhere, t.Scope, t.Groups,
-			t.ActAs, t.Origins, t.Action, t.Flags, formatEnd(t.Expires),
+			t.ActAs, t.Origins, t.Action, t.Flags, formatEnd(t.Expires), t.Reviewed, t.AllowsUnknownUsers, t.Logins,
 		}
 	})
 }

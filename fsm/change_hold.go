@@ -100,9 +100,8 @@ func (ct *changeTransition) inheritHold() error {
 		return nil
 	}
 	for _, old := range d.env.OpenChanges() {
-		isSuperseded := c.Files && old.Files && old.Title == c.Title && model.SameApprover(old.Author, c.Author)
 		switch {
-		case !isSuperseded:
+		case !c.supersedes(old):
 		case c.reducesExposureUnder(d.state.version, d.env): // nothing may delay a stop
 			return nil
 		case !d.inFork && d.state.awaitsStopVerdict(d.before, old):
@@ -112,6 +111,11 @@ func (ct *changeTransition) inheritHold() error {
 		}
 	}
 	return nil
+}
+
+// supersedes reports whether a new request takes the place of an open one, as the requests of one pipeline do.
+func (c *Change) supersedes(old *Change) bool {
+	return c.Files && old.Files && old.Title == c.Title && model.SameApprover(old.Author, c.Author)
 }
 
 // heldError rejects the apply of a held request.

@@ -115,7 +115,9 @@ func (s *State) setEpoch(epoch, clusterID string) {
 }
 
 // sameApprover reports whether two actors are the same user under the active state version.
-func (s *State) sameApprover(a, b model.Actor) bool { return model.SameApproverIn(s.version, a, b) }
+func (s *State) sameApprover(a, b model.Actor) bool {
+	return model.SameApproverIn(s.version, a, b) || s.isNamedByEmail(a, b) || s.isNamedByEmail(b, a)
+}
 
 // WithNewEpoch returns the state with a new epoch and the given cluster ID, as the starting point of a restore or a recovery. Definitions,
 // overrides and the domain hash are unchanged. Subscribers from the old epoch load a full snapshot, even if their revision is higher.

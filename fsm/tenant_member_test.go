@@ -54,7 +54,7 @@ func TestOffboardMember_RevokesPersonalTokensInOneEntry(t *testing.T) {
 	}
 	require.ElementsMatch(t, []string{
 		"token.revoke token/" + tokenID("laptop"), "token.revoke token/" + tokenID("glass"), "token.revoke token/" + tokenID("sso"),
-		"member.offboard member/ann", "member.offboard member/ann@example.com",
+		"member.offboard member/ann",
 	}, events)
 	require.Error(t, n.signIn(signIn))
 	require.Empty(t, n.auditVerbsOf(func() { require.False(t, n.mustApply(offboardCommand("ann")).Changed) }))

@@ -19,6 +19,7 @@ func EncodeChange(env *fsm.Environment, c *fsm.Change, detail bool) *hoistv1.Cha
 		ExecutedAt: optionalMillis(c.ExecutedAt), ExecutedRevision: c.Executed, Cause: causeOfChange(c), CorrelationId: c.Correlation,
 		Revision: c.Revision, Allowed: c.ActionNames(), Guard: EncodeChangeGuard(env, c), Reviewers: c.Reviewers,
 		StartAt: optionalMillis(c.StartAt), RevertedPromotionId: c.Reverts, WrittenFlags: writtenFlags(c), AutoApply: c.AutoApply,
+		TriggeredBy: c.TriggeringLogins(),
 	}
 	for _, editor := range c.Editors {
 		m.Editors = append(m.Editors, EncodeActor(editor))
@@ -42,7 +43,7 @@ func EncodePromotion(state *fsm.State, env *fsm.Environment, c *fsm.Change, deta
 		Allowed: c.ActionNames(), RollbackRequests: encodeApprovals(c.Undo),
 		Guard: EncodeChangeGuard(env, c), Reviewers: c.Reviewers, StartAt: optionalMillis(c.StartAt), RollbackChangeId: c.RevertedBy,
 		KeepSegments: p.KeepSegments, ReplaceSegments: p.ReplaceSegments, WrittenFlags: writtenFlags(c),
-		OverwriteSegments: p.OverwritesSegments, Force: c.IsForced(),
+		OverwriteSegments: p.OverwritesSegments, Force: c.IsForced(), TriggeredBy: c.TriggeringLogins(),
 	}
 	if v := p.Validation; v != nil {
 		m.Validation = &hoistv1.PromotionValidation{Valid: v.Valid, At: millis(v.At), SourceRevision: v.SourceRevision,

@@ -13,6 +13,7 @@ func EncodeToken(t *fsm.Token) *hoistv1.Token {
 		CreatedAt: millis(t.CreatedAt), CreatedBy: EncodeActor(t.CreatedBy),
 		Expires: optionalMillis(t.Expires), RevokedAt: optionalMillis(t.RevokedAt),
 		Reason: t.Reason, Revision: t.Revision, Action: string(t.Action), Flags: t.Flags, Scope: t.Scope, Issuer: t.Issuer,
+		Reviewed: t.Reviewed,
 	}
 	for _, r := range t.ScopedRoles {
 		m.ScopedRoles = append(m.ScopedRoles, &hoistv1.ScopedRole{Role: string(r.Role), Environments: r.Environments, Scope: r.Scope})

@@ -9,7 +9,9 @@ import (
 
 	"github.com/hoistflags/hoist/evaluator"
 	"github.com/hoistflags/hoist/fsm"
+	"github.com/hoistflags/hoist/fsm/definitions/unmanaged"
 	"github.com/hoistflags/hoist/fsm/model"
+	"github.com/hoistflags/hoist/fsm/replay/enddate"
 	"github.com/hoistflags/hoist/internal/format/planfile"
 	hoistv1 "github.com/hoistflags/hoist/transport/api/hoist/v1"
 )
@@ -42,6 +44,23 @@ func decodeManifest(ctx context.Context, m *hoistv1.Manifest) (fsm.Content, erro
 		return fsm.Content{}, problems
 	}
 	return content, nil
+}
+
+// checkUnmanagedKeys returns the problems that unmanaged.Check finds in flag files.
+func checkUnmanagedKeys(files fsm.Content) (problems evaluator.Problems) {
+	add := func(list string, index int, name string, it enddate.Item) {
+		for _, p := range unmanaged.Check(it) {
+			p.Field, p.Message = fmt.Sprintf("%s/%d%s", list, index, p.Field), name+": "+p.Message
+			problems = append(problems, p)
+		}
+	}
+	for i, f := range files.Flags {
+		add("/flags", i, "flag "+f.Key, enddate.Of(f))
+	}
+	for i, s := range files.Segments {
+		add("/segments", i, "segment "+s.Key, enddate.Of(s))
+	}
+	return problems[:min(len(problems), evaluator.MaxProblems)]
 }
 
 // flagKey returns a flag's key in the form that must be unique. Flag keys are compared ignoring case.

@@ -62,8 +62,14 @@ func decodeDeclaredEdit(ctx context.Context, r *hoistv1.MergeRequest) (edit fsm.
 		return edit, err
 	}
 	edit.Key, edit.Definition, err = decodeItem(edit.Kind, "/definition", r.GetDefinition())
-	if err != nil || len(r.GetBase()) == 0 {
+	if err != nil {
 		return edit, err
+	}
+	if problems := edit.CheckUnmanagedKeys(); len(problems) > 0 {
+		return edit, PrefixProblems("/definition", problems)
+	}
+	if len(r.GetBase()) == 0 {
+		return edit, nil
 	}
 	baseKey, base, err := decodeItem(edit.Kind, "/base", r.GetBase())
 	if err != nil {

@@ -44,8 +44,11 @@ func (ms Members) List(ctx context.Context, state *fsm.State, tenant string, all
 		if !all && len(m.Tokens) > 0 && len(encoded.GetTokens()) == 0 {
 			continue
 		}
-		at, ok := recent[model.NormalizeUser(m.Name)]
-		if !ok {
+		at := recent[model.NormalizeUser(m.Name)]
+		for _, t := range m.Tokens { // its owner may be the member's email address
+			at = max(at, recent[model.NormalizeUser(t.Owner)])
+		}
+		if at == 0 {
 			var err error
 			if at, err = ms.archivedActivity(ctx, state, tenant, m); err != nil {
 				return nil, err

@@ -11,6 +11,7 @@ import (
 
 	"github.com/hoistflags/hoist/fsm"
 	"github.com/hoistflags/hoist/fsm/model"
+	"github.com/hoistflags/hoist/fsm/replay/stateversion"
 	hoistv1 "github.com/hoistflags/hoist/transport/api/hoist/v1"
 	"github.com/hoistflags/hoist/transport/api/hoist/v1/hoistv1connect"
 	"github.com/hoistflags/hoist/transport/auth"
@@ -119,30 +120,16 @@ func (s Sessions) SignInWorkload(ctx context.Context, c fsm.SignInWorkload, reas
 	if secret, err = generateSessionSecret(c.ID, &c.Session); err != nil {
 		return "", 0, err
 	}
-	c.Session.TriggeredBy = triggeringMembers(s.store.State(), c.Tenant, c.Session.TriggeredBy)
+	state := s.store.State()
+	c.Session.TriggeredBy = state.UsersNamed(c.Tenant, c.Session.TriggeredBy...)
+	if state.ClusterVersion() < stateversion.MappedLogins {
+		c.Session.Login = ""
+	}
 	receipt, err := s.submit(ctx, &checkedWrite{}, fsm.Proposal{Actor: signInActor, Comment: reason}, c)
 	if err != nil {
 		return "", 0, err
 	}
 	return secret, receipt.Revision, nil
-}
-
-// triggeringMembers returns the users with a personal token in the tenant whose name or email address is among the names, sorted.
-func triggeringMembers(state *fsm.State, tenant string, names []string) (members []string) {
-	isNamed := map[string]bool{}
-	for _, name := range names {
-		isNamed[model.NormalizeUser(name)] = true
-	}
-	state.EachToken(func(t *fsm.Token) {
-		if !t.Personal() || t.Workload || t.Tenant != tenant && !t.Everywhere {
-			return
-		}
-		if owner := model.NormalizeUser(t.Owner); isNamed[owner] || isNamed[model.NormalizeUser(t.Email)] {
-			members = append(members, owner)
-		}
-	})
-	slices.Sort(members)
-	return slices.Compact(members)
 }
 
 var signInActor = model.Actor{Kind: model.ActorSystem, ID: "sign-in"}

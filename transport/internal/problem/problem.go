@@ -57,6 +57,7 @@ const (
 	WeakenedKill  Code = phrase.CodeWeakenedKill // an object may serve what a kill has turned off
 	Held          Code = "held"                  // a stop holds a plan
 	KeptOff       Code = "kept-off"              // an emergency stop left a rollout or an experiment in effect
+	UnknownLogin  Code = "unknown-login"         // a request needs a second approver
 	UnsafeToShip  Code = "unsafe-to-ship"
 	NoMatch       Code = "no-match"       // a name in the write refers to nothing
 	Ignored       Code = "ignored"        // an option of the write has no effect

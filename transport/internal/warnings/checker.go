@@ -55,6 +55,7 @@ var warningChecks = []warningCheck{
 	(*Checker).defaultPolicyWarnings,
 	(*Checker).clientWarnings,
 	(*Checker).approverWarnings,
+	(*Checker).unknownLoginWarnings,
 	(*Checker).rollbackWarnings,
 }
 

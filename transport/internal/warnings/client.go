@@ -133,6 +133,7 @@ func (checker *Checker) Review(ctx context.Context, preview *changereview.Previe
 	}
 	warnings = append(previewDriftWarnings(preview, maxReviewedDrift), warnings...)
 	warnings = slices.Concat(
+		ofUnknownLogin(state, env, c),
 		previewFailureWarnings(preview),
 		rejectedEditWarnings(env, c),
 		warnings,

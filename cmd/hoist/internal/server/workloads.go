@@ -44,6 +44,9 @@ func describeBindingsDifference(file *signon.Workloads, state *fsm.State) string
 			differences = append(differences, b.Name+" is only in the cluster")
 		}
 	}
+	if !restore.SameLogins(file.Command().Logins, restore.Logins(state)) {
+		differences = append(differences, "the logins differ")
+	}
 	if more := len(differences) - maxNamedBindings; more > 0 {
 		differences = append(differences[:maxNamedBindings], fmt.Sprintf("and %d more", more))
 	}

@@ -69,6 +69,12 @@ func digestBindings(w *signon.Workloads) string {
 	hash := sha256.New()
 	for _, b := range bindings { // the digest is stored, so its derivation must not change
 		fmt.Fprintf(hash, "%q %q %q %q\n", b.ID, b.Role, b.Environments, []string(b.Scope))
+		if b.Reviewed || b.AllowsUnknownUsers {
+			fmt.Fprintln(hash, b.Reviewed, b.AllowsUnknownUsers)
+		}
+	}
+	if logins := w.Command().Logins; len(logins) > 0 {
+		fmt.Fprintf(hash, "%q\n", logins) // in the order of the keys
 	}
 	return fmt.Sprintf("%x", hash.Sum(nil))
 }
@@ -186,6 +192,10 @@ func restoredAccess(c fsm.SetWorkloads, state *fsm.State) (widened *fsm.Token) {
 		case t.Expires != 0:
 			return t
 		case !t.Role.Includes(b.Role) || !slices.Equal(t.Environments, b.Environments) || !slices.Equal(t.Scope, b.Scope):
+			widened = t
+		case b.Reviewed && !t.Reviewed, b.AllowsUnknownUsers && !t.AllowsUnknownUsers:
+			widened = t
+		case b.NeedsLogins() && !maps.Equal(c.Logins[b.Issuer], t.Logins): // a login decides whose approval suffices
 			widened = t
 		}
 	}

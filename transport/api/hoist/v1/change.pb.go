@@ -70,6 +70,8 @@ type Change struct {
 	StartAt *timestamppb.Timestamp `protobuf:"bytes,27,opt,name=start_at,json=startAt,proto3" json:"start_at,omitempty"`
 	// Its last approval applies it; see WriteOptions.auto_apply.
 	AutoApply bool `protobuf:"varint,131,opt,name=auto_apply,json=autoApply,proto3" json:"auto_apply,omitempty"`
+	// The logins at GitHub or GitLab of the users who triggered the pipelines that wrote it.
+	TriggeredBy []string `protobuf:"bytes,149,rep,name=triggered_by,json=triggeredBy,proto3" json:"triggered_by,omitempty"`
 	// Under team approval, the owners whose teams must still approve. List does not set it.
 	MissingTeams []string `protobuf:"bytes,28,rep,name=missing_teams,json=missingTeams,proto3" json:"missing_teams,omitempty"`
 	// ID of the promotion that it rolls back, if any.
@@ -330,6 +332,13 @@ func (x *Change) GetAutoApply() bool {
 		return x.AutoApply
 	}
 	return false
+}
+
+func (x *Change) GetTriggeredBy() []string {
+	if x != nil {
+		return x.TriggeredBy
+	}
+	return nil
 }
 
 func (x *Change) GetMissingTeams() []string {
@@ -1481,7 +1490,7 @@ var File_hoist_v1_change_proto protoreflect.FileDescriptor
 
 const file_hoist_v1_change_proto_rawDesc = "" +
 	"\n" +
-	"\x15hoist/v1/change.proto\x12\bhoist.v1\x1a\x1fgoogle/protobuf/timestamp.proto\x1a\x15hoist/v1/common.proto\x1a\x16hoist/v1/rollout.proto\"\x98\f\n" +
+	"\x15hoist/v1/change.proto\x12\bhoist.v1\x1a\x1fgoogle/protobuf/timestamp.proto\x1a\x15hoist/v1/common.proto\x1a\x16hoist/v1/rollout.proto\"\xbc\f\n" +
 	"\x06Change\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12\x12\n" +
 	"\x04kind\x18\x02 \x01(\tR\x04kind\x12\x16\n" +
@@ -1516,7 +1525,8 @@ const file_hoist_v1_change_proto_rawDesc = "" +
 	"\aeditors\x18\x1a \x03(\v2\x0f.hoist.v1.ActorR\aeditors\x125\n" +
 	"\bstart_at\x18\x1b \x01(\v2\x1a.google.protobuf.TimestampR\astartAt\x12\x1e\n" +
 	"\n" +
-	"auto_apply\x18\x83\x01 \x01(\bR\tautoApply\x12#\n" +
+	"auto_apply\x18\x83\x01 \x01(\bR\tautoApply\x12\"\n" +
+	"\ftriggered_by\x18\x95\x01 \x03(\tR\vtriggeredBy\x12#\n" +
 	"\rmissing_teams\x18\x1c \x03(\tR\fmissingTeams\x122\n" +
 	"\x15reverted_promotion_id\x18\x1d \x01(\tR\x13revertedPromotionId\x12+\n" +
 	"\x05guard\x18\x1e \x01(\v2\x15.hoist.v1.ChangeGuardR\x05guard\x12#\n" +

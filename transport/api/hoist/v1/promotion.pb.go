@@ -65,6 +65,8 @@ type Promotion struct {
 	Notice string `protobuf:"bytes,120,opt,name=notice,proto3" json:"notice,omitempty"`
 	// Set while a stop holds it.
 	Hold *Hold `protobuf:"bytes,130,opt,name=hold,proto3" json:"hold,omitempty"`
+	// See Change.triggered_by.
+	TriggeredBy []string `protobuf:"bytes,149,rep,name=triggered_by,json=triggeredBy,proto3" json:"triggered_by,omitempty"`
 	// How executing it now would harm clients, as in Receipt.warnings. Only Get sets it.
 	Warnings []string `protobuf:"bytes,28,rep,name=warnings,proto3" json:"warnings,omitempty"`
 	// As in Change.reviewers. ChangeService.Move sets them for promotions too.
@@ -323,6 +325,13 @@ func (x *Promotion) GetNotice() string {
 func (x *Promotion) GetHold() *Hold {
 	if x != nil {
 		return x.Hold
+	}
+	return nil
+}
+
+func (x *Promotion) GetTriggeredBy() []string {
+	if x != nil {
+		return x.TriggeredBy
 	}
 	return nil
 }
@@ -1499,7 +1508,7 @@ var File_hoist_v1_promotion_proto protoreflect.FileDescriptor
 
 const file_hoist_v1_promotion_proto_rawDesc = "" +
 	"\n" +
-	"\x18hoist/v1/promotion.proto\x12\bhoist.v1\x1a\x1fgoogle/protobuf/timestamp.proto\x1a\x15hoist/v1/change.proto\x1a\x15hoist/v1/common.proto\"\xf9\r\n" +
+	"\x18hoist/v1/promotion.proto\x12\bhoist.v1\x1a\x1fgoogle/protobuf/timestamp.proto\x1a\x15hoist/v1/change.proto\x1a\x15hoist/v1/common.proto\"\x9d\x0e\n" +
 	"\tPromotion\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12\x16\n" +
 	"\x06status\x18\x02 \x01(\tR\x06status\x12-\n" +
@@ -1536,7 +1545,8 @@ const file_hoist_v1_promotion_proto_rawDesc = "" +
 	"\x11rollback_requests\x18\x1a \x03(\v2\x18.hoist.v1.ChangeApprovalR\x10rollbackRequests\x123\n" +
 	"\bblockers\x18\x1b \x03(\v2\x17.hoist.v1.ChangeBlockerR\bblockers\x12\x16\n" +
 	"\x06notice\x18x \x01(\tR\x06notice\x12#\n" +
-	"\x04hold\x18\x82\x01 \x01(\v2\x0e.hoist.v1.HoldR\x04hold\x12\x1a\n" +
+	"\x04hold\x18\x82\x01 \x01(\v2\x0e.hoist.v1.HoldR\x04hold\x12\"\n" +
+	"\ftriggered_by\x18\x95\x01 \x03(\tR\vtriggeredBy\x12\x1a\n" +
 	"\bwarnings\x18\x1c \x03(\tR\bwarnings\x12\x1c\n" +
 	"\treviewers\x18\x1d \x03(\tR\treviewers\x12+\n" +
 	"\x05guard\x18\x1e \x01(\v2\x15.hoist.v1.ChangeGuardR\x05guard\x125\n" +

@@ -71,7 +71,9 @@ type Token struct {
 	Claims map[string]string `protobuf:"bytes,32,rep,name=claims,proto3" json:"claims,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"bytes,2,opt,name=value"`
 	// When a server last accepted the token or one of its sessions; unset if no use is recorded.
 	// Requests to edges are not recorded. Set only by Get and List.
-	LastUsed      *timestamppb.Timestamp `protobuf:"bytes,33,opt,name=last_used,json=lastUsed,proto3" json:"last_used,omitempty"`
+	LastUsed *timestamppb.Timestamp `protobuf:"bytes,33,opt,name=last_used,json=lastUsed,proto3" json:"last_used,omitempty"`
+	// The flag files of this workload binding are reviewed in git, so their applies need no approval.
+	Reviewed      bool `protobuf:"varint,34,opt,name=reviewed,proto3" json:"reviewed,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -293,6 +295,13 @@ func (x *Token) GetLastUsed() *timestamppb.Timestamp {
 		return x.LastUsed
 	}
 	return nil
+}
+
+func (x *Token) GetReviewed() bool {
+	if x != nil {
+		return x.Reviewed
+	}
+	return false
 }
 
 // ScopedRole is a role that applies only to the flags and segments in its scope.
@@ -1487,7 +1496,7 @@ var File_hoist_v1_token_proto protoreflect.FileDescriptor
 
 const file_hoist_v1_token_proto_rawDesc = "" +
 	"\n" +
-	"\x14hoist/v1/token.proto\x12\bhoist.v1\x1a\x1fgoogle/protobuf/timestamp.proto\x1a\x15hoist/v1/common.proto\"\xb6\a\n" +
+	"\x14hoist/v1/token.proto\x12\bhoist.v1\x1a\x1fgoogle/protobuf/timestamp.proto\x1a\x15hoist/v1/common.proto\"\xd2\a\n" +
 	"\x05Token\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12\x16\n" +
 	"\x06tenant\x18\x02 \x01(\tR\x06tenant\x12\x12\n" +
@@ -1522,7 +1531,8 @@ const file_hoist_v1_token_proto_rawDesc = "" +
 	"\fscoped_roles\x18\x1e \x03(\v2\x14.hoist.v1.ScopedRoleR\vscopedRoles\x12\x16\n" +
 	"\x06issuer\x18\x1f \x01(\tR\x06issuer\x123\n" +
 	"\x06claims\x18  \x03(\v2\x1b.hoist.v1.Token.ClaimsEntryR\x06claims\x127\n" +
-	"\tlast_used\x18! \x01(\v2\x1a.google.protobuf.TimestampR\blastUsed\x1a9\n" +
+	"\tlast_used\x18! \x01(\v2\x1a.google.protobuf.TimestampR\blastUsed\x12\x1a\n" +
+	"\breviewed\x18\" \x01(\bR\breviewed\x1a9\n" +
 	"\vClaimsEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
 	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"Z\n" +

@@ -35,6 +35,7 @@ const (
 	HeaderGuard         = "Hoist-Guard"          // duration for which the write is guarded, or off
 	HeaderGuardTemplate = "Hoist-Guard-Template" // template of that guard
 	HeaderConfirm       = "Hoist-Confirm"        // true confirms a write that is otherwise rejected as unconfirmed
+	HeaderKeepPlans     = "Hoist-Keep-Plans"     // whether plans continue after a rule is removed or narrowed: true or false
 )
 
 const (

@@ -151,6 +151,8 @@ func parameters(query map[string]jsontext.Value) document {
 		"Confirm": header(auth.HeaderConfirm,
 			"The value `true` confirms a write that deletes or archives a flag that may be in use, or that restores a version which "+
 				"serves what a kill has turned off."),
+		"KeepPlans": header(auth.HeaderKeepPlans,
+			"If the write only removes or narrows a rule: `true` lets the plans of the flag continue, and `false` holds them."),
 		"Match": header("If-Match",
 			"The write fails with 412 unless the object has this ETag. The value * requires only that the object exists."),
 		"NoneMatch": header("If-None-Match", "The ETag of an earlier response; returns 304 if nothing changed."),
@@ -191,7 +193,7 @@ func (op operation) render(method, path string, permission auth.Permission) docu
 		common = append(common, "Match")
 	}
 	if op.Answers["202"] == "Waiting" {
-		common = append(common, "Change", "ChangeID", "StartAt", "AutoApply", "Confirm")
+		common = append(common, "Change", "ChangeID", "StartAt", "AutoApply", "Confirm", "KeepPlans")
 	}
 	for _, name := range common {
 		params = append(params, ref("parameters", name))

@@ -206,6 +206,13 @@ func parseWriteOptions(w http.ResponseWriter, r *http.Request) (*hoistv1.WriteOp
 		GuardTemplate: r.Header.Get(auth.HeaderGuardTemplate),
 		Confirmed:     r.Header.Get(auth.HeaderConfirm) == "true",
 	}
+	switch choice := r.Header.Get(auth.HeaderKeepPlans); choice {
+	case "":
+	case "true", "false":
+		opts.KeepPlans = new(choice == "true")
+	default:
+		return nil, Malformed(auth.HeaderKeepPlans, "expected true or false")
+	}
 	key := r.Header.Get(apierror.HeaderIdempotency)
 	if key == "" {
 		key = uuid.NewString()

@@ -98,11 +98,14 @@ func (s FlagService) Merge(ctx context.Context, r *hoistv1.MergeFlagRequest) (*h
 
 // SetEnabled enables or disables flags by editing their definitions. In an emergency use Kill, which leaves them unchanged.
 func (s FlagService) SetEnabled(ctx context.Context, r *hoistv1.SetEnabledRequest) (*hoistv1.FlagReceipt, error) {
+	if r.GetResume() && !r.GetEnabled() {
+		return nil, operations.FieldProblem("/resume", "flag.resume", "only an enable can resume plans; a disable holds them")
+	}
 	if len(r.GetKeys()) > 0 {
 		return callWrite(ctx, s.handler, r, s.ops.SetAllEnabled)
 	}
 	return s.writeFlag(ctx, r, r.GetKey(), func(req operations.Request, flag operations.ItemRef) (*hoistv1.Receipt, error) {
-		return s.ops.SetEnabled(ctx, req, flag, new(r.GetEnabled()))
+		return s.ops.SetEnabled(ctx, req.WithResume(r.GetResume()), flag, new(r.GetEnabled()))
 	})
 }
 
@@ -138,7 +141,8 @@ func (s FlagService) Unkill(ctx context.Context, r *hoistv1.UnkillRequest) (*hoi
 	if err != nil {
 		return nil, err
 	}
-	out, err := s.ops.Unkill(ctx, req, scope, operations.Selection{Key: r.GetKey(), Keys: r.GetKeys(), Tag: r.GetTag(), All: r.GetAll()})
+	flags := operations.Selection{Key: r.GetKey(), Keys: r.GetKeys(), Tag: r.GetTag(), All: r.GetAll()}
+	out, err := s.ops.Unkill(ctx, req.WithResume(r.GetResume()), scope, flags)
 	if err != nil {
 		return nil, err
 	}

@@ -15,6 +15,10 @@ const (
 	CodeSeveralKills  = "several-kills"
 	CodeWeakenedKill  = "weakened-kill"
 	CodeUnusedSegment = "segment.unused"
+	CodeHoldsPlans    = "holds-plans" // also the code of an error
+	CodeKeepsPlans    = "keeps-plans"
+	CodeResumed       = "resumed"
+	CodeOverdueSteps  = "overdue-steps"
 
 	CodeUnknownEnvironment    = "unknown-environment"
 	CodeUnknownFlag           = "unknown-flag"

@@ -134,7 +134,7 @@ func (items Items) writeSelection(ctx context.Context, req Request, scope model.
 			return batchOf(alreadyKilled), err
 		})
 	}
-	out.Receipt, err = items.write(ctx, req, builder)
+	out.Receipt, err = items.writeStopEnd(ctx, req, scope, builder)
 	if err != nil {
 		return nil, err
 	}

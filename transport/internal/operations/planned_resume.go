@@ -3,6 +3,7 @@ package operations
 import (
 	"cmp"
 	"context"
+	"slices"
 
 	"google.golang.org/protobuf/proto"
 
@@ -13,10 +14,67 @@ import (
 	hoistv1 "github.com/hoistflags/hoist/transport/api/hoist/v1"
 	"github.com/hoistflags/hoist/transport/auth"
 	"github.com/hoistflags/hoist/transport/internal/changereview"
-	"github.com/hoistflags/hoist/transport/source"
 )
 
-// This file resumes the plans that are no schedules: change requests, promotions and rollouts.
+// This file resumes plans: schedules, change requests, promotions and rollouts.
+
+// resumeTogether resumes plans of any kind in one write, which needs one approval.
+func (s Schedules) resumeTogether(ctx context.Context, req Request, scope model.Scope, ids []string) (*hoistv1.ScheduleReceipt, error) {
+	resume := computedCommand(func(state *fsm.State) (fsm.Command, error) {
+		state, env, err := environmentAfterHolds(ctx, state, scope)
+		if err != nil {
+			return nil, err
+		}
+		resumes, launches, err := resumeCommands(state, env, ids)
+		return asOneCommand(scope, append(resumes, launches...)), err
+	})
+	for _, id := range ids {
+		if _, _, isRequest := s.store.State().Change(scope.Tenant, id); !isRequest {
+			continue
+		}
+		// The effect of a request may depend on the others, so the leader compares it after the resume.
+		renewal, err := s.renewRequest(ctx, req, scope, id, resume, false)
+		if err != nil {
+			return nil, err
+		}
+		if renewal.GetDryRun() { // the resume cannot be tried without it
+			return &hoistv1.ScheduleReceipt{Receipt: renewal}, nil
+		}
+	}
+	receipt, err := s.write(ctx, req, resume)
+	if err != nil {
+		return nil, err
+	}
+	return s.scheduleAfter(scope, ids[0], receipt), nil
+}
+
+// resumeCommands returns the commands that resume some plans. Those of rollouts are launches, which must come last in a write.
+func resumeCommands(state *fsm.State, env *fsm.Environment, ids []string) (resumes, launches []fsm.Command, _ error) {
+	scope := scopeOfEnvironment(env)
+	for _, id := range slices.Compact(slices.Sorted(slices.Values(ids))) {
+		if c, isRequest := env.Change(id); isRequest {
+			if !keepsHolds(state) {
+				return nil, nil, unfinalizedError("request " + id + " can only be resumed by itself")
+			}
+			resumes = append(resumes, plannedChange{state, env, c}.resumeCommand(true))
+			continue
+		}
+		if _, isRollout := env.Rollout(id); isRollout {
+			launches = append(launches, fsm.TransitionRollout{Scope: scope, ID: id, Action: model.RolloutActionResume})
+			continue
+		}
+		x, err := findSchedule(env, id)
+		if err != nil {
+			return nil, nil, err
+		}
+		resumes = append(resumes, fsm.SwitchSchedule{Scope: scope, Flag: x.Flag, Rule: fileRule(x.Schedule), ID: x.Schedule.ID, Running: true})
+	}
+	return resumes, launches, nil
+}
+
+func scopeOfEnvironment(env *fsm.Environment) model.Scope {
+	return model.Scope{Tenant: env.Tenant(), Environment: env.Key()}
+}
 
 func (s Schedules) resumeRollout(ctx context.Context, req Request, scope model.Scope, id string) (*hoistv1.ScheduleReceipt, error) {
 	receipt, err := s.write(ctx, req, fixedCommand(fsm.TransitionRollout{Scope: scope, ID: id, Action: model.RolloutActionResume}))
@@ -50,9 +108,9 @@ func (s Schedules) resumeRequest(ctx context.Context, req Request, scope model.S
 		if err != nil {
 			return nil, err
 		}
-		return plan.resumeCommand(), nil
+		return plan.resumeCommand(goesIntoRequest(req.Options)), nil
 	})
-	renewal, err := s.renewRequest(ctx, req, scope, id, resume)
+	renewal, err := s.renewRequest(ctx, req, scope, id, resume, true)
 	if err != nil {
 		return nil, err
 	}
@@ -88,19 +146,19 @@ func (s Schedules) resumeRequest(ctx context.Context, req Request, scope model.S
 // renewRequest writes the renewal of a held request, if it needs one, and otherwise returns nil. A renewal discards approvals, so the
 // resume is tried first.
 func (s Schedules) renewRequest(
-	ctx context.Context, req Request, scope model.Scope, id string, resume commandBuilder,
+	ctx context.Context, req Request, scope model.Scope, id string, resume commandBuilder, comparesEffect bool,
 ) (*hoistv1.Receipt, error) {
 	plan, err := findPlannedRequest(ctx, s.store.State(), scope, id)
 	if err != nil {
 		return nil, err
 	}
-	renewal, err := plan.renewal()
+	renewal, err := plan.renewal(comparesEffect)
 	if err != nil || renewal == nil {
 		return nil, err
 	}
 	if keepsHolds(plan.state) {
 		trial := req
-		trial.Options = proto.CloneOf(req.Options)
+		trial.Options = proto.CloneOf(cmp.Or(req.Options, &hoistv1.WriteOptions{}))
 		trial.Options.DryRun, trial.Options.OmitEffect = true, true
 		if _, err := s.write(ctx, trial, resume); err != nil {
 			return nil, err
@@ -112,7 +170,7 @@ func (s Schedules) renewRequest(
 		DryRun:    req.Options.GetDryRun(),
 	}
 	if req.Options.GetRequestId() != "" {
-		options.RequestId = partID(req.Options.GetRequestId(), 0)
+		options.RequestId = partID(req.Options.GetRequestId()+" "+id, 0)
 	}
 	req.Options = options
 	return s.writeOnce(ctx, req, fixedCommand(renewal))
@@ -126,11 +184,7 @@ type plannedChange struct {
 }
 
 func findPlannedRequest(ctx context.Context, state *fsm.State, scope model.Scope, id string) (plannedChange, error) {
-	state, err := state.AfterHolds(ctx, scope)
-	if err != nil {
-		return plannedChange{}, err
-	}
-	env, err := source.FindEnvironment(state, scope)
+	state, env, err := environmentAfterHolds(ctx, state, scope)
 	if err != nil {
 		return plannedChange{}, err
 	}
@@ -142,27 +196,27 @@ func findPlannedRequest(ctx context.Context, state *fsm.State, scope model.Scope
 	return plannedChange{state, env, state.WithRequiredApprovals(env, c)}, nil
 }
 
-func (p plannedChange) scope() model.Scope {
-	return model.Scope{Tenant: p.env.Tenant(), Environment: p.env.Key()}
-}
+func (p plannedChange) scope() model.Scope { return scopeOfEnvironment(p.env) }
 
-// renewal returns the command that bases a held request or promotion on the present state, or nil if it needs none.
-func (p plannedChange) renewal() (fsm.Command, error) {
+// renewal returns the command that bases a held request or promotion on the present state, or nil if it needs none. With
+// comparesEffect, a request whose effect has grown needs one too.
+func (p plannedChange) renewal(comparesEffect bool) (fsm.Command, error) {
 	switch {
 	case p.change.Hold == nil:
 		return nil, nil
 	case p.change.Kind == fsm.ChangePromotion:
 		return fsm.TransitionChange{Scope: p.scope(), ID: p.change.ID, Action: fsm.ChangeActionValidate}, nil
 	}
-	hasGrown := coverage.Of(p.state, p.env, p.change, changereview.CurrentTime(p.state)).Uncovered() != ""
+	hasGrown := comparesEffect && coverage.Of(p.state, p.env, p.change, changereview.CurrentTime(p.state)).Uncovered() != ""
 	return p.env.ResolvingEdit(p.change, hasGrown)
 }
 
-func (p plannedChange) resumeCommand() fsm.Command {
+// resumeCommand returns the command that ends the hold. runsIfOverdue is for a caller that does not apply the request itself afterwards.
+func (p plannedChange) resumeCommand(runsIfOverdue bool) fsm.Command {
 	if !keepsHolds(p.state) {
 		return p.resumeCommandOfVersion13()
 	}
-	resume := fsm.ResumeChange{Scope: p.scope(), ID: p.change.ID}
+	resume := fsm.ResumeChange{Scope: p.scope(), ID: p.change.ID, RunsIfOverdue: runsIfOverdue}
 	if p.change.Hold != nil {
 		resume.Stop = p.change.Hold.Stop
 	}

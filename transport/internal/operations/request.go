@@ -32,6 +32,8 @@ type Request struct {
 	isFromFiles bool // the write is an apply of a manifest
 	prunesFlags bool // that apply deletes the flags that the manifest lacks
 
+	resumesPlans bool // see WithResume
+
 	keepsFlagsInUse bool // the builder of the command has dealt with the removals of flags in use, so they need no confirmation
 
 	objects namedObjects // what the write asks for, if its command omits the objects that need no change

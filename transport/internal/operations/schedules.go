@@ -67,7 +67,7 @@ func (s Schedules) Pause(ctx context.Context, req Request, scope model.Scope, id
 	})
 }
 
-// Resume resumes schedules, of which only the most recent missed run is applied, or one plan of another kind.
+// Resume resumes schedules, of which only the most recent missed run is applied, and plans of other kinds.
 func (s Schedules) Resume(ctx context.Context, req Request, scope model.Scope, ids ...string) (*hoistv1.ScheduleReceipt, error) {
 	if env, exists := s.store.State().Environment(scope.Tenant, scope.Environment); exists && len(ids) == 1 {
 		if _, isRequest := env.Change(ids[0]); isRequest {
@@ -77,9 +77,7 @@ func (s Schedules) Resume(ctx context.Context, req Request, scope model.Scope, i
 			return s.resumeRollout(ctx, req, scope, ids[0])
 		}
 	}
-	return s.moveSchedule(ctx, req, scope, ids, func(x *model.Schedule) fsm.Command {
-		return fsm.SwitchSchedule{Scope: scope, Flag: x.Flag, Rule: fileRule(x), ID: x.ID, Running: true}
-	})
+	return s.resumeTogether(ctx, req, scope, ids)
 }
 
 // Delete deletes schedules, so that the flag serves its definition again.

@@ -73,6 +73,9 @@ func findEqualChange(state *fsm.State, open fsm.OpenChange, req Request) string 
 		if c.StartAt != open.StartAt || c.AutoApply != open.AutoApply || c.Direct != open.Direct || !slices.Equal(c.Named, open.Named) {
 			continue
 		}
+		if req.Options.KeepPlans != nil && c.KeepsPlans != req.Options.GetKeepPlans() {
+			continue
+		}
 		if open.Direct && (c.Status != fsm.ChangeScheduled || c.NotBefore != open.StartAt) { // it was stopped or postponed
 			continue
 		}

@@ -32,6 +32,9 @@ func newRequest(c *rest.Call) operations.Request {
 	if c.Options.GetAutoApply() {
 		texts = append(texts, auth.HeaderAutoApply)
 	}
+	if c.Options.GetKeepPlans() {
+		texts = append(texts, auth.HeaderKeepPlans)
+	}
 	query := r.URL.Query()
 	// environment is in the scope; the others do not identify the write
 	for _, name := range []string{"environment", "minRevision", "dryRun"} {

@@ -52,6 +52,7 @@ var warningChecks = []warningCheck{
 	(*Checker).emptyScheduleWarnings,
 	(*Checker).outdatedWarnings,
 	(*Checker).heldWarnings,
+	(*Checker).planChoiceWarnings,
 	(*Checker).defaultPolicyWarnings,
 	(*Checker).clientWarnings,
 	(*Checker).approverWarnings,

@@ -129,7 +129,8 @@ func (checker *Checker) Review(ctx context.Context, preview *changereview.Previe
 			ID:     c.ID,
 			Action: fsm.ChangeActionApply,
 		}
-		warnings = slices.Concat(undoWarnings(state.UndoRisksOf(apply)), OfSeveralKills(env, c.Commands()))
+		warnings = slices.Concat(undoWarnings(state.UndoRisksOf(apply)), OfSeveralKills(env, c.Commands()),
+			OfKeepablePlans(state.KeepablePlansOf(env, c), c.KeepsPlans), OfOverdueSteps(state, env, c.Commands()))
 	}
 	warnings = append(previewDriftWarnings(preview, maxReviewedDrift), warnings...)
 	warnings = slices.Concat(

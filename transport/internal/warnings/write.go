@@ -33,6 +33,8 @@ type Write struct {
 	ChecksClients bool        // false for an urgent write, and for the draft of a promotion
 	commandSummary
 
+	KeepablePlans []fsm.HeldPlan // of the dry run of a direct write; see fsm.State.KeepablePlans
+
 	// Set once the write has succeeded.
 	After          *fsm.State // the result of a dry run, or a state that contains the write and possibly concurrent ones
 	Receipt        *hoistv1.Receipt
@@ -100,6 +102,9 @@ func (w *Write) SetCommand(state *fsm.State, cmd fsm.Command) {
 	w.commandWarnings = append(w.commandWarnings, endDateWarnings(state, cmd, w.Options.GetStartAt())...)
 	if env, ok := w.EnvironmentBefore(); ok && isBatch {
 		w.commandWarnings = append(w.commandWarnings, OfSeveralKills(env, batch.Commands)...)
+		w.commandWarnings = append(w.commandWarnings, OfOverdueSteps(state, env, batch.Commands)...)
+	} else if ok {
+		w.commandWarnings = append(w.commandWarnings, OfOverdueSteps(state, env, []fsm.Command{cmd})...)
 	}
 	if ship, ok := cmd.(fsm.TransitionExperiment); ok && ship.Action == model.ExperimentShip {
 		w.ship = ship

@@ -192,6 +192,7 @@ func putFlag(ctx context.Context, a *api, w *write) error {
 	}
 	options := w.options()
 	options.Confirmed = w.planned.isTrue(forceField.name)
+	options.KeepPlans = new(false) // like an apply of flag files, it holds the plans of a flag whose rule it removes
 	done, err := a.flags.Put(ctx, &hoistv1.PutFlagRequest{
 		Environment: w.planned.text("environment"),
 		Flag:        wire.EncodeFlag(flag),

@@ -1,0 +1,100 @@
+package operations_test
+
+import (
+	"strings"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/hoistflags/hoist/fsm"
+	"github.com/hoistflags/hoist/fsm/replay/stateversion"
+	hoistv1 "github.com/hoistflags/hoist/transport/api/hoist/v1"
+	"github.com/hoistflags/hoist/transport/apierror"
+	"github.com/hoistflags/hoist/transport/internal/operations"
+)
+
+func (f *fixture) unkillAndResume(options *writeOptions) (*hoistv1.Receipt, error) {
+	response, err := f.Items.Unkill(f.t.Context(), f.request(f.admin, options).WithResume(true), dev, operations.Selection{Key: "checkout"})
+	return response.GetReceipt(), err
+}
+
+func TestResume_ShowsAndRunsAnOverdueLaunch(t *testing.T) {
+	t.Parallel()
+	const title = "It is over"
+	for name, propose := range map[string]func(f launchFixture, launch string) *hoistv1.Receipt{
+		"with the unkill": func(f launchFixture, _ string) *hoistv1.Receipt {
+			return f.accepted(f.unkillAndResume(&writeOptions{ChangeTitle: title}))
+		},
+		"after the unkill": func(f launchFixture, launch string) *hoistv1.Receipt {
+			f.approveAndApply(f.openChangeOf(dev, fsm.Unkill{Scope: dev, Key: "checkout"}))
+			return f.accepted(f.resume(f.admin, launch, &writeOptions{ChangeTitle: title}))
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			synctest.Test(t, func(t *testing.T) {
+				f := newLaunchFixture(t)
+				launch := f.requestLaunch(&writeOptions{ChangeTitle: "Launch", StartAt: dateIn(1)})
+				f.moveChange(f.lead, launch, fsm.ChangeActionApprove)
+				f.apply(fsm.Kill{Scope: dev, Key: "checkout"})
+				f.holdPlans()
+				time.Sleep(2 * time.Hour)
+
+				id := propose(f, launch).GetChangeId()
+				effect, _ := f.Changes.Review(t.Context(), f.viewChange(id, nil))
+				require.Regexp(t, "(?i)everyone gets `on`", effect.GetSummary())
+				require.False(t, f.willServeOn(dev, "checkout", "ann", 1))
+
+				f.approveAndApply(id)
+				require.Equal(t, fsm.ChangeScheduled, f.storedChange(launch).Status)
+				f.applyAsController(fsm.TransitionChange{Scope: dev, ID: launch, Action: fsm.ChangeActionDue})
+				require.True(t, f.isLaunched())
+			})
+		})
+	}
+}
+
+func TestUnkillResume_NamesSeveralOverdueSteps(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		f := newFixture(t)
+		f.putFlags(dev, flagServing(t, "checkout", "off"))
+		for hours, percentage := range []float64{25, 100} {
+			createCheckoutSchedule(f, operations.ScheduleRequest{Action: "SET_PERCENTAGE", Percentage: &percentage, Start: dateIn(hours + 1)})
+		}
+		f.apply(fsm.Kill{Scope: dev, Key: "checkout"})
+		f.holdPlans()
+		time.Sleep(3 * time.Hour)
+		const steps = `2 overdue steps of flag checkout run at once.*25 ?% \(due at .*100 ?% \(due at`
+
+		_, err := f.unkillAndResume(nil)
+		require.Equal(t, "unconfirmed", apierror.From(err).Code)
+		require.Regexp(t, steps, err.Error())
+		require.Equal(t, []string{"checkout"}, f.killedKeys(dev))
+
+		proposed := f.accepted(f.unkillAndResume(&writeOptions{ChangeTitle: "It is over"}))
+		require.Regexp(t, steps, strings.Join(proposed.GetWarnings(), "\n"))
+		_, warnings := f.Changes.Review(t.Context(), f.viewChange(proposed.GetChangeId(), nil))
+		require.Regexp(t, steps, warnings[0].Message)
+
+		f.accepted(f.unkillAndResume(&writeOptions{Confirmed: true}))
+		require.True(t, f.willServeOn(dev, "checkout", "ann", 1))
+	})
+}
+
+func TestKeepPlans_IsRejectedBeforeTheUpgradeIsFinal(t *testing.T) {
+	t.Parallel()
+	f := newFixtureAtVersion(t, stateversion.KeptPlans-1)
+	_, err := f.tryPut(dev, flagServing(t, "checkout", "off"), &writeOptions{KeepPlans: new(true)})
+	require.Equal(t, "hoist cluster finalize", apierror.From(err).Command)
+}
+
+func TestKeepPlans_CannotBeChosenAfterTheApproval(t *testing.T) {
+	t.Parallel()
+	f := newLaunchFixture(t)
+	id := f.requestLaunch(&writeOptions{ChangeTitle: "Launch"})
+	f.moveChange(f.lead, id, fsm.ChangeActionApprove)
+	require.ErrorContains(t, f.tryMove(f.admin, id, fsm.ChangeActionApply, &writeOptions{KeepPlans: new(true)}), "approvers must see")
+}

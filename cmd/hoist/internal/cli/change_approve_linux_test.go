@@ -26,5 +26,6 @@ func TestChangeApprove_IsBoundToWhatWasRead(t *testing.T) {
 	require.Regexp(t, `(?s)everyone gets on.*Continue\?`, replyOnTerminal(t, "", "change", "approve", id, "--token", token))
 	require.Contains(t, mustRun(t, "change", "get", id), "0 of 1 approvals")
 	require.Contains(t, mustRun(t, printedCommand()...), "APPROVED")
-	replyOnTerminal(t, "y", "change", "approve", id, "--token", token)
+	screen, err := typeOnTerminal(t, "y\nn", "change", "approve", id, "--token", token)
+	require.NoError(t, err, screen)
 }

@@ -22,6 +22,14 @@ func undoOnTerminal(t *testing.T, reply string) string {
 // replyOnTerminal runs a command that succeeds only if the typed reply is "y", and returns the screen.
 func replyOnTerminal(t *testing.T, reply string, args ...string) string {
 	t.Helper()
+	screen, err := typeOnTerminal(t, reply, args...)
+	require.Equal(t, reply == "y", err == nil, screen)
+	return screen
+}
+
+// typeOnTerminal runs a command at a terminal, and types lines. It returns the screen and the error of the process.
+func typeOnTerminal(t *testing.T, reply string, args ...string) (string, error) {
+	t.Helper()
 	terminal, master := hoisttest.OpenTerminal(t)
 	process := exec.CommandContext(t.Context(), os.Args[0], args...)
 	process.Env = append(hoisttest.Variables(t).Environ(), "CI=", "NO_COLOR=1")
@@ -31,8 +39,7 @@ func replyOnTerminal(t *testing.T, reply string, args ...string) string {
 	_, err := master.WriteString(reply + "\n")
 	require.NoError(t, err)
 	screen, _ := io.ReadAll(master) // ends with an error when the process exits
-	require.Equal(t, reply == "y", process.Wait() == nil, "%s", screen)
-	return string(screen)
+	return string(screen), process.Wait()
 }
 
 func TestFlagUndo_AsksAtTerminalAndNamesTheRestore(t *testing.T) {

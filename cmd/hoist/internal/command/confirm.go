@@ -26,6 +26,9 @@ func Confirming(c *cobra.Command, question string) *cobra.Command {
 func (a *App) PrepareConfirmation(cmd *cobra.Command, w *Writing) {
 	w.confirmed, _ = cmd.Flags().GetBool("yes") // false for a command without that option
 	w.terminal = a.Terminal(cmd)
+	if keeps, err := cmd.Flags().GetBool(keepPlansOption); err == nil && cmd.Flags().Changed(keepPlansOption) {
+		w.keepPlans = &keeps
+	}
 }
 
 // Confirm returns nil if the caller accepts a risk of a write: with --yes, or at the terminal. A script without --yes gets the risk as an
@@ -69,11 +72,17 @@ func (a *App) Terminal(cmd *cobra.Command) io.Reader {
 
 // AskToContinue returns an error with the remedy try unless the operator at the terminal agrees.
 func (a *App) AskToContinue(ctx context.Context, terminal io.Reader, try string) error {
-	fmt.Fprint(a.Stderr, "Continue? [y/N] ")
-	if reply, _ := readReply(ctx, terminal); !strings.EqualFold(reply, "y") && !strings.EqualFold(reply, "yes") {
+	if !a.AskToAgree(ctx, terminal, "Continue?") {
 		return failure.New(try, "not confirmed; nothing was written")
 	}
 	return nil
+}
+
+// AskToAgree asks a question whose default reply is no.
+func (a *App) AskToAgree(ctx context.Context, terminal io.Reader, question string) bool {
+	fmt.Fprint(a.Stderr, question+" [y/N] ")
+	reply, _ := readReply(ctx, terminal)
+	return strings.EqualFold(reply, "y") || strings.EqualFold(reply, "yes")
 }
 
 // Ask asks a question whose default reply is yes. The end of the input and Ctrl-C mean no.
@@ -115,7 +124,11 @@ func ConfirmEffect[T writeResponse](
 	if err := a.AskToContinue(ctx, w.terminal, withYes); err != nil {
 		return err
 	}
-	return askAgainIfChanged(ctx, a, w, call, shown.GetReceipt())
+	if err := askAgainIfChanged(ctx, a, w, call, shown.GetReceipt()); err != nil {
+		return err
+	}
+	w.wasPreviewed, w.wasAsked = true, true
+	return nil
 }
 
 // confirmUnconfirmed returns nil if the caller accepts the risk for which the server has rejected a write.
@@ -178,4 +191,10 @@ func outcomeOf(receipt *hoistv1.Receipt) []string {
 		}
 	}
 	return outcome
+}
+
+// Offer asks an operator at a terminal whether to take a further step. It reports false for a script, and with --yes, which only confirms
+// what the command itself does.
+func (a *App) Offer(ctx context.Context, w *Writing, question string) bool {
+	return w.terminal != nil && !w.confirmed && a.AskToAgree(ctx, w.terminal, question)
 }

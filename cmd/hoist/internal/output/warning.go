@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/hoistflags/hoist/internal/format/phrase"
 	hoistv1 "github.com/hoistflags/hoist/transport/api/hoist/v1"
 )
 
@@ -45,6 +46,9 @@ func Warnings(m warned, targetOptions string) (warnings []ServerWarning) {
 		}
 		if p.GetField() != "" {
 			text = Problem(p.GetField(), p.GetMessage())
+		}
+		if p.GetCode() == phrase.CodeHoldsPlans {
+			text += "; to keep the plans running, its author or an approver adds --keep-plans"
 		}
 		options := optionsFor(p.GetCommand(), targetOptions)
 		if strings.HasPrefix(p.GetCommand(), revokeCommand) { // each command of the chain needs them, and its own --tenant must come last

@@ -13,6 +13,7 @@ import (
 	"github.com/hoistflags/hoist/cmd/hoist/internal/failure"
 	"github.com/hoistflags/hoist/cmd/hoist/internal/output"
 	"github.com/hoistflags/hoist/cmd/hoist/internal/remote"
+	"github.com/hoistflags/hoist/internal/format/phrase"
 	hoistv1 "github.com/hoistflags/hoist/transport/api/hoist/v1"
 )
 
@@ -27,7 +28,8 @@ type approvalOptions struct {
 func (o *approvalOptions) addFlags(c *cobra.Command) {
 	c.Flags().
 		StringVar(&o.hash, "hash", "", `approve only the diff and the effect for which "get" has printed this hash; a script needs it for an edited request`)
-	c.Flags().BoolVarP(&o.yes, "yes", "y", false, "at a terminal, do not ask before approving")
+	c.Flags().BoolVarP(&o.yes, "yes", "y", false, "at a terminal, ask neither before approving nor whether to apply the request")
+	command.KeepingPlans(c)
 }
 
 var hashPattern = regexp.MustCompile(`^[0-9a-f]{64}$`)
@@ -46,6 +48,9 @@ func (o *approvalOptions) approve(
 		return err
 	}
 	w.EffectShown = a.Output == "table"
+	if keeps, _ := cmd.Flags().GetBool("keep-plans"); keeps { // these warnings describe the request without that choice
+		r.warnings = slices.DeleteFunc(r.warnings, func(warning output.ServerWarning) bool { return warning.Code == phrase.CodeHoldsPlans })
+	}
 	if w.EffectShown {
 		impact, _ := r.fetchImpact(ctx, a, n, false) // it fails only if the impact is required
 		a.ShowEffect(r.effect)
@@ -65,6 +70,12 @@ func (o *approvalOptions) approve(
 			return err
 		}
 		m.hash = r.diffHash
+	} else if w.EffectShown { // the approval that applies a request returns only the warnings of that write
+		decisions := slices.DeleteFunc(slices.Clone(r.warnings), func(warning output.ServerWarning) bool {
+			return warning.Code != phrase.CodeKeepsPlans && warning.Code != phrase.CodeOverdueSteps
+		})
+		a.NoteWarnings(decisions)
+		w.ShownWarnings = output.WarningTexts(decisions)
 	}
 	// Without a hash, the server rejects the approval of an edited request.
 	if !slices.ContainsFunc(r.message.GetEvents(), func(e *hoistv1.ChangeEvent) bool { return e.GetMove() == "edit" }) {

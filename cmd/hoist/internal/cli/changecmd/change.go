@@ -38,6 +38,7 @@ func Change(a *command.App) *cobra.Command {
 		transitionCommand(a, changeWorkflow, "request-changes", "Return a change request to its author; requires --comment", "sent back"),
 		transitionCommand(a, changeWorkflow, "reject", "Reject a change request; requires --comment", "rejected"),
 		transitionCommand(a, changeWorkflow, "apply", "Apply an approved change request", "applied"),
+		resumeCommand(a),
 		scheduleTransitionCommand(a, changeWorkflow, "Apply an approved change request at a given time"),
 		transitionCommand(a, changeWorkflow, "cancel", "Cancel a change request that has not been applied", "cancelled"),
 	)
@@ -53,7 +54,7 @@ approvals, and is then applied atomically. Every command that a policy can rejec
   hoist change approve ID        run by an approver
   hoist change apply ID
 
-With --auto-apply, the last approval applies the request.
+With --auto-apply, the last approval applies the request. Otherwise its last approver is asked at a terminal whether to apply it.
 With --start-at TIME, the approvers review the time too, and the last approval schedules the request.
 
 A request is merged with later edits of other values. If both set the same value differently, apply fails, and the request must be edited.`
@@ -111,7 +112,7 @@ func applyAsChangeRequest(a *command.App, c *cobra.Command, selectRequest func(w
 	}
 	src.AddFlags(c)
 	options.addFlags(c)
-	c, w = a.Changing(c, fsm.OpenChange{})
+	c, w = a.Changing(command.KeepingPlans(c), fsm.OpenChange{})
 	return command.Required(c, "file")
 }
 
@@ -201,11 +202,14 @@ func addStartColumn(v *output.View, changes []*hoistv1.Change) {
 	}
 }
 
-// statusText returns the status of a request, and marks one that is held, cannot run at its time, or does less than was planned. It is one
-// word, so that columns stay in place.
+// statusText returns the status of a request, and marks one that is held, lacks only an operator, cannot run at its time, or does less
+// than was planned. It is one word, so that columns stay in place.
 func statusText(c *hoistv1.Change) string {
 	if c.GetHold() != nil {
 		return c.GetStatus() + "(held)"
+	}
+	if c.GetNeedsOperator() && countApprovals(c.GetApprovals()) >= int(c.GetRequiredApprovals()) {
+		return c.GetStatus() + "(needs-operator)"
 	}
 	if c.GetStatus() == string(fsm.ChangeScheduled) && len(c.GetBlockers()) > 0 {
 		return c.GetStatus() + "(blocked)"
@@ -505,13 +509,6 @@ func transitionChange(
 		return nil
 	}
 	c := response.GetChange()
-	showMissingTeams(a, c.GetMissingTeams())
-	showMissingOperator(a, c)
-	showHold(a, c)
-	if c.GetStartAt() != nil || c.GetAutoApply() {
-		showStartTime(a, c)
-	}
-	showBlockers(a, c.GetBlockers())
 	showNotice(a, c.GetNotice())
 	for _, item := range c.GetItems() {
 		isAbort := item.GetVerb() == fsm.TransitionRollout{Action: model.RolloutActionAbort}.Verb()
@@ -519,6 +516,19 @@ func transitionChange(
 			a.Notef("to watch it: hoist rollout watch %s -e %s%s", item.GetKey(), c.GetEnvironment(), a.Target.Options)
 		}
 	}
+	if r.GetMove() == string(fsm.ChangeActionApprove) {
+		return concludeApproval(ctx, a, w, "change", changeSubject(c), func() error {
+			apply := &hoistv1.MoveChangeRequest{Id: c.GetId(), Move: string(fsm.ChangeActionApply), DiffHash: c.GetDiffHash()}
+			return transitionChange(ctx, a, n, w, apply, "applied")
+		})
+	}
+	showMissingTeams(a, c.GetMissingTeams())
+	showMissingOperator(a, c)
+	showHold(a, c)
+	if c.GetStartAt() != nil || c.GetAutoApply() {
+		showStartTime(a, c)
+	}
+	showBlockers(a, c.GetBlockers())
 	showAllowedActions(a, "change", r.GetId(), c.GetAllowed())
 	return nil
 }

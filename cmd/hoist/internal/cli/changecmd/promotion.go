@@ -141,7 +141,7 @@ A segment with no version in common stays as it is in the target, unless --repla
 	f.StringVar(&r.Notes, "notes", "", "notes for the approvers")
 	f.BoolVar(&r.Validate, "validate", false, "also validate the promotion and show the diff")
 	f.BoolVar(&execute, "execute", false, "also validate and execute the promotion, if it requires no approval")
-	c, w = a.ChangingAnywhere(command.Confirming(c, archivingInUse), fsm.OpenPromotion{})
+	c, w = a.ChangingAnywhere(command.Confirming(command.KeepingPlans(c), archivingInUse), fsm.OpenPromotion{})
 	c.MarkFlagsMutuallyExclusive("execute", "start-at")
 	return command.Required(command.Required(c, "from"), "to")
 }
@@ -433,6 +433,12 @@ func transitionPromotion(
 	}
 	if r.GetMove() == "validate" {
 		return showValidation(ctx, a, n, p)
+	}
+	if r.GetMove() == string(fsm.ChangeActionApprove) {
+		return concludeApproval(ctx, a, w, "promotion", promotionSubject(p), func() error {
+			execute := &hoistv1.MovePromotionRequest{Id: p.GetId(), Move: "execute", DiffHash: p.GetValidation().GetDiffHash()}
+			return transitionPromotion(ctx, a, n, w, execute, "executed")
+		})
 	}
 	if a.Output == "table" {
 		showMissingTeams(a, p.GetMissingTeams())

@@ -25,6 +25,8 @@ type flagSelection struct {
 	keys []string
 	tag  string
 	all  bool
+
+	resumesPlans bool // an unkill also resumes the plans that the kills hold
 }
 
 // flagKillCommand is the emergency switch. Freezes, protection and concurrent edits never block it.
@@ -36,7 +38,7 @@ func flagKillCommand(a *command.App) *cobra.Command {
 		Short: "Kill a flag: immediately serve its off variant to all users",
 		Long: `Serve the off variant to all users, regardless of the flag's rules, rollouts and schedules. A rollout on the flag is aborted, and every
 plan that would give the feature to more users is held. "hoist flag unkill" serves what was served before the kill. The rollout stays
-aborted, and the plans stay held until "hoist flag schedule resume".
+aborted, and the plans stay held unless the unkill has --resume.
 
 A freeze does not block a kill. Several keys, --tag and --all are killed atomically. On a config, a kill aborts the rollout of its new
 value, or holds its schedules and removes their effect if one of them serves the value.
@@ -78,8 +80,9 @@ func flagUnkillCommand(a *command.App) *cobra.Command {
 		Short: "End a kill: evaluate the flag's rules again",
 		Long: "End the kill of flags, so that their rules are evaluated again. Several keys, --tag and --all are one atomic write, and one change request if approval is required.\n\n" +
 			"If several writes have killed the selected flags, the command shows who made each kill, when and why, and asks. A script answers with --yes.\n\n" +
+			"With --resume, the same write resumes the plans that no other stop holds. A step whose time has passed runs at once, so at a terminal the command first lists the plans with their effect, and asks. A script needs --yes if several steps of a flag are overdue.\n\n" +
 			"An unkill needs the operator role. An editor can propose it with --change, and it runs after an operator has approved or applied the request.",
-		Example: "  hoist flag unkill new-checkout\n  hoist flag unkill --all -e production --change \"incident 7 is over\"",
+		Example: "  hoist flag unkill new-checkout\n  hoist flag unkill --all --resume -e production --change \"incident 7 is over\"",
 	}
 	c, w := killSwitchCommand(a, c, fsm.Unkill{},
 		"unkilled", func(ctx context.Context, n *remote.Node, s flagSelection, o *hoistv1.WriteOptions) (*hoistv1.FlagReceipt, error) {
@@ -89,12 +92,13 @@ func flagUnkillCommand(a *command.App) *cobra.Command {
 				Keys:        s.keys,
 				Tag:         s.tag,
 				All:         s.all,
+				Resume:      s.resumesPlans,
 				Write:       o,
 			})
 		})
 	c.Flags().StringVar(&w.Comment, "reason", "", "same as --comment")
 	c.MarkFlagsMutuallyExclusive("reason", "comment")
-	return command.Confirming(c, "ending the kills of several writes")
+	return command.Confirming(c, "resuming plans, or ending the kills of several writes")
 }
 
 // killSwitchCommand makes c act on one flag or on several. A write to one flag is reported like any other, with hints. For several flags,
@@ -107,6 +111,9 @@ func killSwitchCommand(a *command.App, c *cobra.Command, stateCommand fsm.Comman
 	var selection flagSelection
 	c.Flags().StringVar(&selection.tag, "tag", "", "every flag with this tag")
 	c.Flags().BoolVar(&selection.all, "all", false, "every flag of the environment")
+	if _, isUnkill := stateCommand.(fsm.Unkill); isUnkill {
+		c.Flags().BoolVar(&selection.resumesPlans, "resume", false, "also resume the plans that the kill holds, unless another stop holds them")
+	}
 	c.Args = func(cmd *cobra.Command, args []string) error {
 		selectorCount := 0
 		for _, is := range []bool{len(args) > 0, selection.tag != "", selection.all} {
@@ -128,15 +135,17 @@ func killSwitchCommand(a *command.App, c *cobra.Command, stateCommand fsm.Comman
 				pastTense:     pastTense,
 				hidesFlag:     pastTense == "killed",
 				singleVariant: true,
+				resumesPlans:  selection.resumesPlans,
 				call: func(ctx context.Context, n *remote.Node, key string, o *hoistv1.WriteOptions) (*hoistv1.FlagReceipt, error) {
-					return call(ctx, n, flagSelection{key: key}, o)
+					return call(ctx, n, flagSelection{key: key, resumesPlans: selection.resumesPlans}, o)
 				},
 			})
 		}
 		selection.keys = args
-		response, err := command.Send(ctx, a, w, func(ctx context.Context, o *hoistv1.WriteOptions) (*hoistv1.FlagReceipt, error) {
-			return call(ctx, n, selection, o)
-		})
+		response, err := sendFlagWrite(ctx, a, w, selection.resumesPlans,
+			func(ctx context.Context, o *hoistv1.WriteOptions) (*hoistv1.FlagReceipt, error) {
+				return call(ctx, n, selection, o)
+			})
 		if err != nil {
 			return err
 		}

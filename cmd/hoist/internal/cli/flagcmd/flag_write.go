@@ -30,6 +30,7 @@ type flagWrite struct {
 	hidesFlag     bool   // the write is meant to hide the flag, so the no-effect hint is suppressed
 	removesFlag   bool   // clients lose the flag, so the caller confirms it if the flag is in use
 	singleVariant bool   // one variant for all users is intended, so no hint suggests another
+	resumesPlans  bool   // the write resumes plans that the caller has not named, so a terminal shows them and asks
 	needsEnabling bool   // the write edits the rules of a definition that is disabled
 	call          func(ctx context.Context, n *remote.Node, key string, o *hoistv1.WriteOptions) (*hoistv1.FlagReceipt, error)
 }
@@ -49,9 +50,10 @@ func flagWriteCommand(a *command.App, c *cobra.Command, write *flagWrite) *cobra
 
 // writeFlag sends a write to one flag. It prints lint findings, then the result, then a hint if the write has no visible effect.
 func writeFlag(ctx context.Context, a *command.App, n *remote.Node, w *command.Writing, key string, write flagWrite) error {
-	response, err := command.Send(ctx, a, w, func(ctx context.Context, o *hoistv1.WriteOptions) (*hoistv1.FlagReceipt, error) {
-		return write.call(ctx, n, key, o)
-	})
+	response, err := sendFlagWrite(ctx, a, w, write.resumesPlans,
+		func(ctx context.Context, o *hoistv1.WriteOptions) (*hoistv1.FlagReceipt, error) {
+			return write.call(ctx, n, key, o)
+		})
 	if err != nil {
 		return err
 	}
@@ -106,6 +108,19 @@ func writeFlag(ctx context.Context, a *command.App, n *remote.Node, w *command.W
 		a.Notef("note: flag %s is disabled in %s, so its rules and targets have no effect until it is enabled", key, n.Environment)
 	}
 	return nil
+}
+
+// sendFlagWrite is command.Send. If the write resumes plans, an operator at a terminal first sees them with their effect.
+func sendFlagWrite(
+	ctx context.Context, a *command.App, w *command.Writing, resumesPlans bool,
+	call func(context.Context, *hoistv1.WriteOptions) (*hoistv1.FlagReceipt, error),
+) (*hoistv1.FlagReceipt, error) {
+	if resumesPlans {
+		if err := command.ConfirmEffect(ctx, a, w, call); err != nil {
+			return nil, err
+		}
+	}
+	return command.Send(ctx, a, w, call)
 }
 
 // flagCreateCommand never replaces a flag: without --if-revision, the write requires that the key does not exist.
@@ -279,7 +294,7 @@ owner or a schema that it omits, and only --if-revision guards against concurren
 		write.hidesFlag = cmd.Flags().Changed("enabled") && !flag.GetEnabled()
 		return d.explainInvalidDefault(flag, writeFlag(cmd.Context(), a, n, w, args[0], write))
 	}
-	c, w = a.Changing(command.Confirming(c, "a file archives a flag that may be in use"), fsm.PutFlag{})
+	c, w = a.Changing(command.Confirming(command.KeepingPlans(c), "a file holds plans, or archives a flag that may be in use"), fsm.PutFlag{})
 	return c
 }
 
@@ -352,10 +367,16 @@ func flagSwitchCommand(a *command.App, verb, short string, enabled bool) *cobra.
 	c := &cobra.Command{Use: verb + " KEY", Short: short, Example: fmt.Sprintf(`  hoist flag %s new-checkout
   hoist flag %[1]s new-checkout -e production --change "Ask for approval"
   hoist flag %[1]s new-checkout --start-at "2030-12-01 09:00" --timezone Europe/Berlin`, verb)}
-	call := func(ctx context.Context, n *remote.Node, key string, o *hoistv1.WriteOptions) (*hoistv1.FlagReceipt, error) {
-		return n.Flags.SetEnabled(ctx, &hoistv1.SetEnabledRequest{Environment: n.Environment, Key: key, Enabled: enabled, Write: o})
+	write := &flagWrite{pastTense: verb + "d", hidesFlag: !enabled}
+	write.call = func(ctx context.Context, n *remote.Node, key string, o *hoistv1.WriteOptions) (*hoistv1.FlagReceipt, error) {
+		return n.Flags.SetEnabled(ctx, &hoistv1.SetEnabledRequest{
+			Environment: n.Environment, Key: key, Enabled: enabled, Resume: write.resumesPlans, Write: o})
 	}
-	return flagWriteCommand(a, c, &flagWrite{pastTense: verb + "d", hidesFlag: !enabled, call: call})
+	if enabled {
+		c.Flags().BoolVar(&write.resumesPlans, "resume", false, "also resume the plans that the disable holds, unless another stop holds them")
+		command.Confirming(c, "resuming plans")
+	}
+	return flagWriteCommand(a, c, write)
 }
 
 func flagArchiveCommand(a *command.App) *cobra.Command {

@@ -101,11 +101,14 @@ its effect has grown or its values conflict with a later write. In that case its
 		},
 	}
 	c.RunE = a.Connected(func(ctx context.Context, n *remote.Node, args []string) error {
+		if len(args) > 1 && w.GoesIntoRequest() { // one request needs one approval
+			return resumePlans(ctx, a, n, w, "plans", args...)
+		}
 		list, err := listPlansWith(ctx, n, args)
 		if err != nil {
 			return err
 		}
-		var schedules []string // they are resumed in one write, which needs one approval
+		var schedules []string // they are resumed in one write; a request is applied at once if it is overdue
 		for _, id := range args {
 			at := slices.IndexFunc(list.GetPlannedWrites(), func(p *hoistv1.PlannedWrite) bool { return p.GetId() == id })
 			if at < 0 {
@@ -123,7 +126,7 @@ its effect has grown or its values conflict with a later write. In that case its
 	return c
 }
 
-// resumePlans resumes some schedules, or one plan of another kind.
+// resumePlans resumes plans in one write. kind names them in the result.
 func resumePlans(ctx context.Context, a *command.App, n *remote.Node, w *command.Writing, kind string, ids ...string) error {
 	resume := func(ctx context.Context, o *hoistv1.WriteOptions) (*hoistv1.ScheduleReceipt, error) {
 		return n.Schedules.Resume(ctx, &hoistv1.ScheduleRequest{Environment: n.Environment, Ids: ids, Write: o})

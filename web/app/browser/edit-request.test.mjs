@@ -29,7 +29,10 @@ function proposeRollout(key) {
 
 async function approveAndApply(id) {
   await hoist.approve(id, bob);
-  await hoist.call("ChangeService/Move", { id, move: "apply" }, bob);
+  const { change } = await hoist.call("ChangeService/Get", { id });
+  if (!change.autoApply) {
+    await hoist.call("ChangeService/Move", { id, move: "apply" }, bob);
+  }
 }
 
 async function submitRequestUpdate(page, id) {

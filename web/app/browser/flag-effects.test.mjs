@@ -120,7 +120,6 @@ test("new flag: stays in a protected environment, and reaches a rollout with one
   assert.equal(address.get("env"), "production");
   const { secret } = await hoist.call("TokenService/Create", { kind: "adm", role: "approver", owner: "bob" });
   await hoist.call("ChangeService/Move", { id: address.get("review"), move: "approve" }, secret);
-  await hoist.call("ChangeService/Move", { id: address.get("review"), move: "apply" });
   const [there, elsewhere] = await Promise.all([production, dev].map((env) => hoist.call("FlagService/Get", { ...env, key: "wallet" })));
   assert.deepEqual([there.timeline.onlyVariant, elsewhere.state.status], ["off", "off"]);
 

@@ -118,7 +118,6 @@ test("new flag: is created in all environments, retries a failure, and is archiv
   await page.getByRole("list", { name: "Pending change requests" }).getByRole("link", { name: "New flag cafe-menu" }).waitFor();
   const { secret } = await hoist.call("TokenService/Create", { kind: "adm", role: "approver", owner: "approver", name: "approver" });
   await hoist.call("ChangeService/Move", { id: change.id, move: "approve" }, secret);
-  await hoist.call("ChangeService/Move", { id: change.id, move: "apply" });
   await page.getByRole("switch", { name: "Targeting" }).click();
   await chooseLater(page, "2040-12-31T18:05");
   await page.getByLabel("Repeat").selectOption("Every day");

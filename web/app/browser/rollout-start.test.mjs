@@ -95,7 +95,6 @@ test("protected environment: a missing flag is created for no user, and its time
     assert.deepEqual(await running(), []);
     const id = new URL(page.url()).searchParams.get("review");
     await hoist.call("ChangeService/Move", { id, move: "approve" }, secret);
-    await hoist.call("ChangeService/Move", { id, move: "apply" });
   };
   await button(page, "Create turned off").click();
   await page.getByLabel("Prepare for a rollout in production").check();

@@ -35,9 +35,11 @@ function createMode(name, policy, { authorScope, approverScope } = {}) {
         fullPolicy.protected || (fullPolicy.teamApproval && affectsOtherTeam) ? 1 : 0,
         `open change requests (${name})`,
       );
-      for (const { id } of requests) {
+      for (const { id, autoApply } of requests) {
         await hoist.approve(id, await createToken(hoist, "bob", "approver", { scope: approverScope }));
-        await hoist.call("ChangeService/Move", { id, move: "apply" });
+        if (!autoApply) {
+          await hoist.call("ChangeService/Move", { id, move: "apply" });
+        }
       }
     },
   };

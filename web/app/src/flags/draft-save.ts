@@ -26,6 +26,9 @@ const onlySwitches = (draft: Draft): boolean =>
   !draft.request &&
   diffDefinitions("flag", { ...draft.base.flag, enabled: draft.switched }, finalizeDraft(draft)).length === 0;
 
+/** onlyEnablesNow reports whether a draft ends a disable, and so can resume plans. */
+export const onlyEnablesNow = (draft: Draft): boolean => onlySwitches(draft) && draft.switched === true && draft.later === undefined;
+
 /** awaitsDefaultChoice is needsDefaultChoice with the policy and the plans of an environment. */
 export function awaitsDefaultChoice(env: string, draft: Draft): boolean {
   const { key = "" } = draft.flag;
@@ -63,9 +66,15 @@ export function timingProblem(env: string, draft: Draft): string {
 
 function writeEdit(environment: string, draft: Draft, given: WriteOptionsJson, proposal: Proposal) {
   const startAt = startOf(draft.later);
-  const options = { ...given, guard: needsSchedules(draft) ? undefined : draft.guard };
+  const options = { ...given, guard: needsSchedules(draft) ? undefined : draft.guard, keepPlans: draft.keepPlans };
+  const resume = (onlyEnablesNow(draft) && draft.resumes) || undefined;
   return onlySwitches(draft)
-    ? writeAt(startAt, "FlagService/SetEnabled", { environment, key: draft.flag.key, enabled: draft.switched, write: options }, proposal)
+    ? writeAt(
+        startAt,
+        "FlagService/SetEnabled",
+        { environment, key: draft.flag.key, enabled: draft.switched, resume, write: options },
+        proposal,
+      )
     : writeAt(
         startAt,
         "FlagService/Put",
@@ -134,7 +143,8 @@ async function sendDraft(env: string, draft: Draft): Promise<Written & { state?:
   const proposal = await proposalFor(request, title, request?.hasGeneratedTitle);
   if (!needsSchedules(draft)) {
     const isDisable = onlySwitches(draft) && !draft.switched && draft.later === undefined; // it always runs
-    return writeEdit(env, draft, { expectedRevision: isDisable ? undefined : base.revision, comment }, proposal);
+    const confirmed = (onlyEnablesNow(draft) && draft.resumes) || undefined; // the bar names the overdue steps
+    return writeEdit(env, draft, { expectedRevision: isDisable ? undefined : base.revision, comment, confirmed }, proposal);
   }
   await requireUnchanged([shown]); // a new schedule has no revision to expect
   if (request && cancelsRequest(draft)) {

@@ -10,7 +10,13 @@ export function weekAfter(local: string): string {
   return inZone(new Date(Date.parse(`${from}Z`) + 7 * 86_400_000).toISOString().slice(0, 16), zoneOf(local));
 }
 
-export function DraftTiming({ draft, change }: { draft: Draft; change: (timing: Timing) => void }) {
+interface Props {
+  draft: Draft;
+  change: (timing: Timing) => void;
+  offersAutoApply?: boolean;
+}
+
+export function DraftTiming({ draft, change, offersAutoApply }: Props) {
   const { later, until, weekdays = "", dailyEnd = "", request } = draft;
   const setStart = (time: string | undefined) =>
     change(
@@ -25,7 +31,7 @@ export function DraftTiming({ draft, change }: { draft: Draft; change: (timing: 
   // A schedule would not replace one of several items of a request.
   const canSchedule = later !== undefined && (!request || request.whole);
   return (
-    <WhenField id="draft-start" later={later} change={setStart}>
+    <WhenField id="draft-start" later={later} change={setStart} offersAutoApply={offersAutoApply}>
       {canSchedule && (
         <>
           <span class="inline">

@@ -53,6 +53,10 @@ export interface Draft extends Timing {
   switched?: boolean;
   /** The author has confirmed that the default serves the off variant. See pilot.ts. */
   hasChosenDefault?: boolean;
+  /** Whether plans continue although the draft removes or narrows a rule. It is undefined until the author has chosen. */
+  keepPlans?: boolean;
+  /** The draft's enable also resumes the plans that the disable holds. */
+  resumes?: boolean;
   /** The IDs of the schedules that the draft replaces. */
   replaces?: string[];
   /** Describes the last concurrent edit that was merged into the draft. */

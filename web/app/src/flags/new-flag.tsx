@@ -18,7 +18,8 @@ import { whyNotAllowed } from "../shared/permissions";
 import { messageAt } from "../server/problems";
 import { cacheFlag, environments, flags, loadReviews, self } from "../server/store";
 import { checkKey, parseValue } from "../shared/values";
-import { dryRun, isProtected, launchesNeedApproval, showProposal, write } from "../server/write";
+import { AutoApplyChoice } from "../parts/auto-apply";
+import { canApplyOnApproval, dryRun, isProtected, launchesNeedApproval, showProposal, write } from "../server/write";
 import { WriteEffect } from "../parts/effect";
 import { JsonField } from "../parts/json-field";
 import { EditedRequestFields } from "../reviews/edited-request";
@@ -416,6 +417,7 @@ export function newFlag(current: string): void {
         {preparable().length > 0 && (
           <RolloutOption envs={preparable()} checked={prepare.value} change={(checked) => (prepare.value = checked)} />
         )}
+        {form.value.envs.some((env) => isProtected(env) && canApplyOnApproval(env)) && <AutoApplyChoice />}
       </>
     ),
     get action() {

@@ -7,6 +7,7 @@ import { actorName, Fact, Icon, When } from "../parts/basics";
 import { causeText, openDialog } from "../parts/dialog";
 import { LoadState } from "../parts/load-state";
 import { PagedNames } from "../parts/paged";
+import { ResumeChoice } from "./draft-plans";
 import { plannedChangesOf, PlannedList } from "./planned-labels";
 import { asSentence, describeWarning, warningsOf } from "../server/problems";
 import { actionLabel, riskOf } from "../shared/risk";
@@ -154,7 +155,6 @@ function PlannedAfterUnkill({ env, state }: { env: string; state: FlagStateJson 
 
 /** AfterUnkill shows how users will not return to what they had: an edit during the kill, and the fate of each planned change. */
 export function AfterUnkill({ env, flag }: { env: string; flag: string }) {
-  const hasHeldPlan = plannedChangesOf(env, flag).some((change) => change.heldBy);
   const state = flags.value.get(env)?.get(flag);
   const edited = editedDuringKill(env, flag);
   const risk = riskOf({ status: "off" }, edited?.flag ?? {});
@@ -169,9 +169,7 @@ export function AfterUnkill({ env, flag }: { env: string; flag: string }) {
         </p>
       )}
       {state && <PlannedAfterUnkill env={env} state={state} />}
-      <p class="small muted">
-        A rollout that the kill aborted does not restart.{hasHeldPlan && " To run a held plan, resume it in the flag's timeline."}
-      </p>
+      <p class="small muted">A rollout that the kill aborted does not restart.</p>
     </>
   );
 }
@@ -199,9 +197,7 @@ function AfterBulkUnkill({ env, keys, severalKills }: { env: string; keys: strin
           </span>
         </p>
       )}
-      <p class="small muted">
-        A rollout that the kill aborted does not restart. To run a stopped schedule, resume it in its flag's timeline.
-      </p>
+      <p class="small muted">A rollout that the kill aborted does not restart.</p>
     </>
   );
 }
@@ -216,8 +212,11 @@ export function unkill(env: string, keys: string[], { done }: BulkOptions = {}):
   const proposes = needsOperator || isProtected(env);
   const proposal = { title: `Unkill ${subject}`, always: needsOperator };
   const warnings = signal<ProblemJson[]>([]);
+  const resumes = signal(false);
+  const hasHeldPlan = () =>
+    resumes.value || warnings.value.some((w) => w.code === "held") || keys.some((key) => plannedChangesOf(env, key).some((c) => c.heldBy));
   const preview = async () => {
-    const written = await write("FlagService/Unkill", { ...request, write: { dryRun: true } }, proposal);
+    const written = await write("FlagService/Unkill", { ...request, resume: resumes.value, write: { dryRun: true } }, proposal);
     warnings.value = warningsOf(written.receipt);
     return isBulk ? namingFlags(written) : written;
   };
@@ -225,12 +224,16 @@ export function unkill(env: string, keys: string[], { done }: BulkOptions = {}):
   const risk = () => keys.map((key) => riskOf({ status: "off" }, editedDuringKill(env, key)?.flag ?? {}, warnings.value)).find(Boolean);
   openDialog({
     title: `Unkill ${subject}?`,
-    effect: () => <WriteEffect dryRun={preview} inputs={keys.map((key) => flags.value.get(env)?.get(key)?.revision)} />,
+    effect: () => <WriteEffect dryRun={preview} inputs={[resumes.value, ...keys.map((key) => flags.value.get(env)?.get(key)?.revision)]} />,
     text: proposes
       ? `This opens a change request. ${isBulk ? "The flags stay" : "The flag stays"} killed in ${env} until ${needsOperator ? "an operator has approved it" : "the request is approved and applied"}.`
       : `This takes effect in ${env} immediately.`,
-    more: () =>
-      isBulk ? <AfterBulkUnkill env={env} keys={keys} severalKills={severalKills()} /> : <AfterUnkill env={env} flag={subject} />,
+    more: () => (
+      <>
+        {isBulk ? <AfterBulkUnkill env={env} keys={keys} severalKills={severalKills()} /> : <AfterUnkill env={env} flag={subject} />}
+        {hasHeldPlan() && <ResumeChoice value={resumes.value} change={(value) => (resumes.value = value)} warnings={warnings.value} />}
+      </>
+    ),
     field: { label: "Reason" },
     get action() {
       return actionLabel("Unkill", risk(), proposes);
@@ -240,8 +243,9 @@ export function unkill(env: string, keys: string[], { done }: BulkOptions = {}):
     },
     shows: [shownFlags(env, keys)],
     act: async (comment) => {
-      const confirmed = severalKills().length > 0;
-      const { state, receipt } = await write("FlagService/Unkill", { ...request, write: { comment, confirmed } }, proposal);
+      const confirmed = severalKills().length > 0 || warnings.value.some((w) => w.code === "overdue-steps");
+      const resume = resumes.value;
+      const { state, receipt } = await write("FlagService/Unkill", { ...request, resume, write: { comment, confirmed } }, proposal);
       cacheFlag(env, state);
       reportWrite(receipt, `${subject} ${isBulk ? "are" : "is"} unkilled in ${env}.`);
       done?.();

@@ -13,7 +13,7 @@ import { authorNames } from "../parts/attribution";
 import { Fact } from "../parts/basics";
 import { Diff } from "../parts/diff";
 import { actionLabel, riskOf } from "../shared/risk";
-import { isProtected, type Written } from "../server/write";
+import { canApplyOnApproval, isProtected, type Written } from "../server/write";
 import { MergeNotice } from "../reviews/merge-notice";
 import { DraftBar } from "./draft-bar";
 import { effectOf, type Preview, PreviewedEffect, usePreview, withoutStale } from "../parts/effect";
@@ -21,6 +21,7 @@ import { affectedText, Impact, useImpactPreview } from "../reviews/impact";
 import { EditedRequestFields } from "../reviews/edited-request";
 import { cancelsRequest, dryRunDraft, timingProblem } from "./draft-save";
 import { GuardField, GuardNotice } from "./draft-guard";
+import { DraftPlans, isAboutResume, isPlanChoice } from "./draft-plans";
 import { ReachNotice } from "./draft-reach";
 import { DraftTiming } from "./draft-timing";
 
@@ -113,7 +114,11 @@ export function Unsaved({ env, state, draft, check, busy, save }: UnsavedProps) 
     <form
       onSubmit={(e) => {
         e.preventDefault();
-        save();
+        if (draft.keepPlans === undefined && warnings.some(isPlanChoice)) {
+          keepDraft(env, key, { ...draft, error: "Choose whether the plans keep running." });
+        } else {
+          save();
+        }
       }}
     >
       <DraftBar
@@ -131,7 +136,7 @@ export function Unsaved({ env, state, draft, check, busy, save }: UnsavedProps) 
             ? affectedText(impact)
             : undefined
         }
-        warnings={warnings}
+        warnings={warnings.filter((w) => !isPlanChoice(w) && !isAboutResume(w))}
         risky={Boolean(risk)}
         details={() => (
           <>
@@ -157,6 +162,7 @@ export function Unsaved({ env, state, draft, check, busy, save }: UnsavedProps) 
                 <Fact icon="warn">Client-side SDKs will no longer receive this flag. The preview does not count their users.</Fact>
               )}
             </ul>
+            <DraftPlans env={env} draft={draft} warnings={warnings} />
             {overtaken && <ConcurrentEdit env={env} draft={draft} state={state} />}
             {!cancelsRequest(draft) && (
               <EditedRequestFields
@@ -166,7 +172,13 @@ export function Unsaved({ env, state, draft, check, busy, save }: UnsavedProps) 
             )}
           </>
         }
-        when={<DraftTiming draft={draft} change={(timing) => keepDraft(env, key, { ...draft, ...timing, error: undefined })} />}
+        when={
+          <DraftTiming
+            draft={draft}
+            change={(timing) => keepDraft(env, key, { ...draft, ...timing, error: undefined })}
+            offersAutoApply={proposes && !draft.request && canApplyOnApproval(env)}
+          />
+        }
         reason={draft.comment ?? ""}
         setReason={(comment) => keepDraft(env, key, { ...draft, comment })}
         error={draft.error}

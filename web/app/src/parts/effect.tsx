@@ -3,6 +3,7 @@ import { useEffect, useLayoutEffect, useMemo, useState } from "preact/hooks";
 import { isTransient } from "../server/api";
 import type { EffectJson, ProblemJson } from "../api/hoist/v1/common_pb";
 import { arrangeEffect, type EffectLayout, withFlagNames } from "../shared/effect-text";
+import { AutoApplyChoice } from "./auto-apply";
 import { CodeText, Icon } from "./basics";
 import { errorText } from "./dialog";
 import { asSentence, describeWarning } from "../server/problems";
@@ -116,6 +117,7 @@ export const FailedBefore = ({ warnings }: { warnings: ProblemJson[] | undefined
 interface Outcome {
   effect?: EffectJson;
   warningDetails?: ProblemJson[];
+  offersAutoApply?: boolean;
 }
 
 /** PreviewedEffect shows the effect of a write that has not been sent yet, or why there is none. */
@@ -136,7 +138,8 @@ export function PreviewedEffect({ of: { data, error, pending }, narrow }: { of: 
 }
 
 /** effectOf returns the effect that a dry run reports. */
-export const effectOf = ({ receipt }: Written): Outcome => (receipt?.changed ? receipt : { effect: { summary: "Nothing changes." } });
+export const effectOf = ({ receipt, offersAutoApply }: Written): Outcome =>
+  receipt?.changed ? { ...receipt, offersAutoApply } : { effect: { summary: "Nothing changes." } };
 
 /** namingFlags makes each row of a dry run's effect name its flag. */
 export const namingFlags = ({ receipt, ...written }: Written): Written => ({
@@ -188,7 +191,12 @@ export function ConfirmedEffect({ load, inputs }: { load: () => Promise<Outcome>
       return () => shownEffects.delete(shown);
     }
   }, [shown]);
-  return <PreviewedEffect of={shown ? { ...shown.value, pending: false } : preview} />;
+  return (
+    <>
+      <PreviewedEffect of={shown ? { ...shown.value, pending: false } : preview} />
+      {preview.data?.offersAutoApply && <AutoApplyChoice />}
+    </>
+  );
 }
 
 /** WriteEffect shows the effect that a dry run reports. It repeats the dry run whenever one of the inputs changes. */

@@ -1,6 +1,7 @@
 // The choice between "Now" and a date, which every write that can wait offers in the same way.
 import type { ComponentChildren } from "preact";
 import { fromLocalInput, zoneOf, toLocalInput } from "../shared/local-time";
+import { AutoApplyChoice } from "./auto-apply";
 import { DateTimeInput } from "./date-time";
 
 /** Later is a local time as it is typed, or undefined for "Now". */
@@ -35,11 +36,13 @@ interface Props {
   id: string;
   later: Later;
   change: (later: Later) => void;
+  /** The write opens a request that its last approval can apply. */
+  offersAutoApply?: boolean;
   /** Further options of Later. */
   children?: ComponentChildren;
 }
 
-export function WhenField({ id, later, change, children }: Props) {
+export function WhenField({ id, later, change, offersAutoApply, children }: Props) {
   return (
     <div class="when-field" role="group" aria-label="When">
       <div>
@@ -51,6 +54,7 @@ export function WhenField({ id, later, change, children }: Props) {
           <input type="radio" name={id} checked={later !== undefined} onChange={() => change(tomorrowMorning())} />
           Later
         </label>
+        {offersAutoApply && later === undefined && <AutoApplyChoice />}
       </div>
       {later !== undefined && (
         <div class="later-options">

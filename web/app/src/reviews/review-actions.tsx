@@ -10,11 +10,12 @@ import { dismissFromInbox, isMine, isReturnedPromotion, policyOf } from "./inbox
 import { formatInstant, fromLocalInput, zoneOf, toLocalInput } from "../shared/local-time";
 import { ActionBar } from "../parts/action-bar";
 import { actorName, Fact, When } from "../parts/basics";
+import { CheckField } from "../parts/choices";
 import { errorText, onDemand, openDialog, toast } from "../parts/dialog";
 import { ErrorMessage, TextField } from "../parts/fields";
 import { missingRole, roles } from "../shared/permissions";
 import { policyValue } from "../settings/policy";
-import { describeFailure } from "../server/problems";
+import { describeFailure, describeWarning } from "../server/problems";
 import {
   acceptsApproval,
   allows,
@@ -47,17 +48,29 @@ const results = {
 type Action = keyof typeof results;
 
 /** send includes the hash of the displayed diff, so that the server rejects the action if the diff has changed. */
-async function send(change: ChangeJson, move: Action, comment: string): Promise<ChangeJson | undefined> {
+async function send(change: ChangeJson, move: Action, comment: string, keepPlans = false): Promise<ChangeJson | undefined> {
   if (move === "validate") {
     await write("PromotionService/Move", { id: change.id, move });
     return undefined;
   }
-  return (await write("ChangeService/Move", { id: change.id, move, comment, diffHash: change.diffHash })).change;
+  const options = move === "approve" && keepPlans ? { keepPlans } : undefined;
+  return (await write("ChangeService/Move", { id: change.id, move, comment, diffHash: change.diffHash, write: options })).change;
+}
+
+/** describeApproval states whether a request is in effect after an approval. */
+function describeApproval(title: string, approved: ChangeJson | undefined): string {
+  if (approved?.executedAt) {
+    return `Approved and applied: ${title}`;
+  }
+  if (approved?.status === "SCHEDULED" && approved.scheduledAt) {
+    return `Approved: ${title}. It is scheduled for ${formatInstant(approved.scheduledAt)}.`;
+  }
+  return !approved || approved.kind === "review" ? `Approved: ${title}` : `Approved: ${title}. It is not in effect yet.`;
 }
 
 /** approveAndApply returns the text of the toast. If applying fails, the approval stays, and the error says so. */
-async function approveAndApply(change: ChangeJson, comment: string): Promise<string> {
-  const approved = await send(change, "approve", comment);
+async function approveAndApply(change: ChangeJson, comment: string, keepPlans: boolean): Promise<string> {
+  const approved = await send(change, "approve", comment, keepPlans);
   if (approved && needsApproval(approved)) {
     return `Approved: ${change.title}. It needs another approval before it can be applied.`;
   }
@@ -286,13 +299,18 @@ export function ReviewActions({ change, promotion, acknowledge, edited, done }: 
   const [comment, setComment] = useState("");
   const [error, setError] = useState("");
   const [busy, setBusy] = useState("");
+  const [keepsPlans, setKeepsPlans] = useState(false);
+  const planChoice = change.warningDetails?.find((w) => w.code === "holds-plans");
   const env = change.environment ?? "";
   const denial = change.reviewPermission?.denial;
   const obstacle = denial ? describeFailure(denial) : "";
   const step = (
     move: Action,
     label: string,
-    perform = () => send(change, move, comment).then(() => `${results[move]}: ${change.title}`),
+    perform = async () => {
+      const moved = await send(change, move, comment, keepsPlans);
+      return move === "approve" ? describeApproval(change.title ?? "", moved) : `${results[move]}: ${change.title}`;
+    },
   ): RequestAction => {
     const run = async () => {
       setBusy(label);
@@ -338,7 +356,7 @@ export function ReviewActions({ change, promotion, acknowledge, edited, done }: 
     change.hold && { verb: "change.resume", label: "Resume", isNextStep: true, run: () => confirmResume(change, done) },
     mustValidate && step("validate", "Revalidate"),
     appliesAtOnce
-      ? step("approve", "Approve and apply", () => approveAndApply(change, comment))
+      ? step("approve", "Approve and apply", () => approveAndApply(change, comment, keepsPlans))
       : canApprove && step("approve", (isLastApproval && mayExecute && startingApproval) || "Approve"),
     allows(change, "apply") && !isBlocked(change) && !startsLater(change) && mayExecute && step("apply", "Apply"),
     ...edits.filter((edit) => edit.isNextStep),
@@ -396,6 +414,15 @@ export function ReviewActions({ change, promotion, acknowledge, edited, done }: 
       )}
       {alternative && <p class="small muted">{alternative}</p>}
       {edited && <ErrorMessage text="The diff has changed since you opened this screen. Read it again before you continue." reveal />}
+      {canApprove && planChoice && (
+        <CheckField
+          id="keep-plans"
+          label="Keep the plans running"
+          hint={describeWarning(planChoice)}
+          value={keepsPlans}
+          change={setKeepsPlans}
+        />
+      )}
       {(canApprove || mayComment) && <TextField id="comment" label="Add a comment" rows={2} value={comment} change={setComment} />}
       {mayComment && comment.trim() && (
         <button class="btn" type="button" aria-busy={busy === commenting.label} onClick={commenting.run}>

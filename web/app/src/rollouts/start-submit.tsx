@@ -16,7 +16,7 @@ import { describeFailure } from "../server/problems";
 import type { Owned } from "../shared/scope";
 import { actOnShown } from "../shared/shown";
 import { shownFlags } from "../shared/shown-objects";
-import { showProposal, write, writeAt } from "../server/write";
+import { canApplyOnApproval, showProposal, write, writeAt } from "../server/write";
 import { EditedRequestFields } from "../reviews/edited-request";
 
 async function startNow(request: StartRolloutRequestJson, title: string, edited?: EditedRequest): Promise<void> {
@@ -149,7 +149,7 @@ export function StartPanel({
       )}
       <EditedRequestFields request={edited} rename={(text) => rename?.(text)} generatesTitle />
       <TextField id="why" label="Reason" value={comment} change={setComment} />
-      <WhenField id="start-time" later={later} change={setLater} />
+      <WhenField id="start-time" later={later} change={setLater} offersAutoApply={proposes && !edited && canApplyOnApproval(env)} />
       <ErrorMessage text={error} reveal />
       <div class="act">
         {effect}

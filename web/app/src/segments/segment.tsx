@@ -28,7 +28,7 @@ import { problemsAt, warningsOf } from "../server/problems";
 import { planSegmentWrite, type SegmentWrite } from "./segment-save";
 import { environment, currentEnv } from "../server/store";
 import { segmentTitle } from "../flags/titles";
-import { isProtected, reportWriteAt, showProposal } from "../server/write";
+import { canApplyOnApproval, isProtected, reportWriteAt, showProposal } from "../server/write";
 import { DraftBar } from "../flags/draft-bar";
 import { GuardNotice } from "../flags/draft-guard";
 import { effectOf, PreviewedEffect, usePreview, withoutStale } from "../parts/effect";
@@ -357,7 +357,14 @@ function SegmentEditor({ env, segmentKey: key }: { env: string; segmentKey: stri
               />
             </>
           }
-          when={<WhenField id="segment-start" later={later} change={(time) => keepSegment(env, key, { ...stored, later: time })} />}
+          when={
+            <WhenField
+              id="segment-start"
+              later={later}
+              change={(time) => keepSegment(env, key, { ...stored, later: time })}
+              offersAutoApply={proposes && !stored.request && canApplyOnApproval(env)}
+            />
+          }
           reason={reason}
           setReason={setReason}
           error={failure?.error}

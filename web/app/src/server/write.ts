@@ -1,4 +1,5 @@
 // The only path for writes. It applies a write, or opens a change request for it if it needs approval.
+import { signal } from "@preact/signals";
 import { ApiError, sendWrite } from "./api";
 import type { ReceiptJson, WriteOptionsJson } from "../api/hoist/v1/common_pb";
 import type { EnvironmentPolicyJson } from "../api/hoist/v1/environment_pb";
@@ -47,7 +48,18 @@ export type Proposal =
 export interface Written {
   receipt?: ReceiptJson;
   proposed: boolean;
+  /** The write opens a request that its last approval applies, unless the author declines that. */
+  offersAutoApply?: boolean;
 }
+
+/** Whether the last approval applies the next request. Only AutoApplyChoice changes it. */
+export const appliesOnApproval = signal(true);
+
+/** The receipts of the requests that their last approval applies. */
+const automaticRequests = new WeakSet<ReceiptJson>();
+
+/** canApplyOnApproval is false where no approval is required, because the server would apply the request at once. */
+export const canApplyOnApproval = (env: string): boolean => Boolean(policyOf(env)?.requiredApprovals);
 
 /**
  * editsEnvironment reports whether protection covers a write. Such a write is never tried directly in a protected environment, because the
@@ -113,7 +125,14 @@ export async function write<P extends WriteProcedure>(
       }
     }
   }
-  return send({ changeTitle });
+  const offersAutoApply = canApplyOnApproval(env) && !fields.write?.startAt;
+  const autoApply = offersAutoApply && appliesOnApproval.value;
+  const written = await send({ changeTitle, autoApply: autoApply || undefined });
+  const { receipt } = written as Written;
+  if (receipt && autoApply) {
+    automaticRequests.add(receipt);
+  }
+  return { ...written, offersAutoApply };
 }
 
 /**
@@ -159,7 +178,8 @@ export function dryRun<P extends WriteProcedure>(
 
 /** reportWrite shows done if the write was applied, and otherwise that it awaits approval. */
 export function reportWrite(receipt: ReceiptJson | undefined, done: string): void {
-  toast.value = { text: receipt?.changeId ? "Change request opened. It takes effect after approval." : done };
+  const condition = receipt && automaticRequests.has(receipt) ? "after approval" : "once it is approved and applied";
+  toast.value = { text: receipt?.changeId ? `Change request opened. It takes effect ${condition}.` : done };
 }
 
 /** showProposal goes to the change request that a write has opened or edited, and reports whether there is one. */

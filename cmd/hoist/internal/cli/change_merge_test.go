@@ -201,7 +201,7 @@ func TestEditChange_NamedRemedyResolvesTheConflict(t *testing.T) {
 	for _, c := range []struct{ request, meanwhile, remedy string }{
 		{"segment add trial globex", "segment add trial globex|segment remove trial globex", ""},
 		{`flag set quota --value {"a":2}`, `flag set quota --value {"a":3}`, ""},
-		{"flag rule add beta --if a=b --then on", "flag rule add beta --if a=b --then on|flag rule remove beta 1", "--replace-change"},
+		{"flag rule add beta --if a=b --then on", "flag rule add beta --if a=b --then on|flag rule remove beta 1 --yes", "--replace-change"},
 	} {
 		id := openRequest(t, strings.Fields(c.request)...)
 		for write := range strings.SplitSeq(c.meanwhile, "|") {

@@ -35,7 +35,7 @@ export GOFLAGS := $(SHARED_FLAGS) $(filter-out $(SHARED_FLAGS),$(shell $(GO) env
 
 ##@ Build and run
 
-COMMON_TARGETS = help-all|build|demo|check|fmt|lint|test|test-long|generate|conformance|web|checkweb|docs
+COMMON_TARGETS = help-all|build|install|demo|chaos|check|fmt|lint|test|test-long|generate|conformance|web|checkweb|docs
 LIST_TARGET    = {printf "  %-18s %s\n", $$1, $$2}
 help:
 	@awk -F ':.*## ' '/^($(COMMON_TARGETS)):.*## / $(LIST_TARGET)' $(MAKEFILE_LIST)

@@ -118,20 +118,28 @@ func (v *EnvironmentView) hasHistoryOf(flag string) bool {
 	return true
 }
 
-// lostVariants returns the variants that any user who is not listed by key had before the write, and lacks in a state. Earlier kills are
-// ignored.
+// lostVariants returns the variants that any user had before the write, and lacks in a state. Earlier kills are ignored.
 func (p *stopPlay) lostVariants(left playState) []string {
 	before := servedDefinitions{
 		playState{view: p.write.Before},
-		func(_ string, s FlagState) *evaluator.Flag { return s.withoutTargets().apartFromKills(true) },
+		func(_ string, s FlagState) *evaluator.Flag { return p.countedPart(s).apartFromKills(true) },
 	}
 	after := servedDefinitions{left, func(key string, s FlagState) *evaluator.Flag {
 		if model.Killed(s.Overrides) && !model.Killed(p.write.Before.Flag(key).Overrides) {
 			return model.Effective(s.Definition, s.Overrides)
 		}
-		return s.withoutTargets().apartFromKills(!p.hasDisabled(key))
+		return p.countedPart(s).apartFromKills(!p.hasDisabled(key))
 	}}
 	return exposure.Taken(before, after, p.flag)
+}
+
+// countedPart returns a flag without the parts whose loss is no stop. Editing individual targets is daily work, but reverting them
+// withdraws a release, even if only testers had it.
+func (p *stopPlay) countedPart(s FlagState) FlagState {
+	if p.stop.Kind == stopRevert {
+		return s
+	}
+	return s.withoutTargets()
 }
 
 // hasDisabled reports whether the write has disabled the definition of a flag.

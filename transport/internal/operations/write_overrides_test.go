@@ -168,6 +168,16 @@ func (tr *editTranscript) perform(verb string, n []int) error {
 		flag := tr.storedFlag(dev, "pay")
 		flag.Rules[0].Disabled = verb == "disable-rule"
 		tr.apply(fsm.PutFlag{Scope: dev, Flag: flag})
+	case "target", "untarget":
+		flag := tr.storedFlag(dev, "pay")
+		flag.Rules = nil
+		if verb == "target" {
+			listed := evaluator.Clause{Attribute: "targetingKey", Operator: evaluator.OpIn, Values: []evaluator.Value{evaluator.String("tester")}}
+			flag.Rules = []evaluator.Rule{{ID: "targets-on", If: []evaluator.Clause{listed}, Then: evaluator.Serve{Variant: "on"}}}
+		}
+		tr.apply(fsm.PutFlag{Scope: dev, Flag: flag})
+	case "revert": // to the backup
+		tr.apply(fsm.Restore{Scope: dev, Object: model.ObjectFlag, Key: "pay", Revision: tr.backup.Index()})
 	case "wait":
 		tr.waitUntil(n[0])
 	case "serves":
@@ -315,6 +325,14 @@ func TestEditUnderOverride_ADisabledDefinitionReleasesNothing(t *testing.T) {
 		"a reduction":      enabled + "commit-disabled 10; serves 10",
 		"unchanged":        enabled + "commit-disabled 20; serves 20",
 		"by a command":     enabled + "set 60; serves 60",
+	})
+}
+
+func TestStop_CountsIndividualTargetsOnlyInARevert(t *testing.T) {
+	t.Parallel()
+	runEditTranscripts(t, fsm.StateVersion, map[string]string{
+		"a revert": "backup; target; plan 60 4; revert; wait 5; serves 0; held 1",
+		"an edit":  "target; plan 60 4; untarget; wait 5; serves 60",
 	})
 }
 

@@ -78,8 +78,11 @@ func (d *CommandDiff) setSchedule(flag, rule string) {
 	}
 }
 
-func (put PutFlag) diff(_ *Environment, d *CommandDiff) {
+func (put PutFlag) diff(env *Environment, d *CommandDiff) {
 	d.put(Content{Flags: []*evaluator.Flag{put.Flag}})
+	if put.Cuts+put.Ends != "" && d.Before != nil && env.historyOf(model.ObjectFlag, put.Flag.Key).matches(put.Flag.Canonical(), d.Before) {
+		d.Lines = []string{"serves its definition instead of a schedule"}
+	}
 }
 
 func (put PutSegment) diff(_ *Environment, d *CommandDiff) {

@@ -36,11 +36,16 @@ func (h itemHistory) isRetreat(before, after []byte) bool {
 		return false
 	}
 	was, is, _ := h.decodeEdit(before, after)
-	if h.takes(is, was) { // an edit gives what its reverse takes
-		return false
+	return !h.gives(was, is)
+}
+
+// gives reports whether an edit of a flag gives a feature to some user, now or after an enable.
+func (h itemHistory) gives(before, after *evaluator.Flag) bool {
+	if h.takes(after, before) { // an edit gives what its reverse takes
+		return true
 	}
 	// A disable may hide a raise, which the next enable would serve.
-	return !h.takes(withAllEnabled(is), withAllEnabled(was))
+	return h.takes(withAllEnabled(after), withAllEnabled(before))
 }
 
 // decodeEdit returns a flag before and after an edit. ok is false for a segment, a config, a creation and a deletion.

@@ -264,6 +264,20 @@ func TestMergeFiles_KeepsARevertUntilTheFilesGiveNothingNew(t *testing.T) {
 	}
 }
 
+func TestMergeFiles_DisablesAFlagWithoutRepeatingItsRevertedRaise(t *testing.T) {
+	p := newEmptyPromoter(t, fsm.StateVersion)
+	p.applyFiles("f 10%", drift.Options{})
+	revision := p.store.State().Index()
+	p.applyFiles("f 50%", drift.Options{})
+	p.mustApply(fsm.Restore{Scope: staging, Object: model.ObjectFlag, Key: "f", Revision: revision})
+	for range 2 {
+		p.applyFiles("f 50% disabled", drift.Options{})
+		require.Equal(t, "0 0 0", p.servedByPlan())
+	}
+	p.mustApply(fsm.SetEnabled{Scope: staging, Key: "f", Enabled: true})
+	require.Equal(t, "10 10 10", p.servedByPlan())
+}
+
 func TestPromotion_DisablesAFlagThatARolloutControls(t *testing.T) {
 	for _, version := range []int{stateversion.PromotedDisables - 1, stateversion.PromotedDisables} {
 		p := newEmptyPromoter(t, version)

@@ -255,7 +255,7 @@ func (t *tracer) matches(clause evaluator.Clause, side direction) match {
 	opposite := clause
 	opposite.Negate = !clause.Negate
 	switch {
-	case slices.ContainsFunc(t.facts, clause.Equal):
+	case slices.ContainsFunc(t.facts, func(fact evaluator.Clause) bool { return fact.Equal(clause) || namesFewerSegments(fact, clause) }):
 		return alwaysMatches
 	case t.users.except != nil && t.users.except.Equal(clause), !clause.IfMissing && slices.ContainsFunc(t.facts, opposite.Equal):
 		return neverMatches
@@ -280,4 +280,11 @@ func (t *tracer) matches(clause evaluator.Clause, side direction) match {
 		}
 	}
 	return mayMatch
+}
+
+// namesFewerSegments reports whether two clauses select the members of segments, and all segments of the first are in the second.
+func namesFewerSegments(fewer, more evaluator.Clause) bool {
+	isPlain := func(c evaluator.Clause) bool { return c.Operator == evaluator.OpSegment && !c.Negate && !c.IfMissing }
+	isAbsent := func(v evaluator.Value) bool { return !slices.ContainsFunc(more.Values, v.Equal) }
+	return isPlain(fewer) && isPlain(more) && !slices.ContainsFunc(fewer.Values, isAbsent)
 }

@@ -99,8 +99,11 @@ func (c *comparison) compareFlag(key string, withoutValues bool) *difference {
 	if !withoutValues {
 		d.applyRenames(renames.Variants(c.before.view.Flag(key).Definition, c.after.view.Flag(key).Definition))
 	}
-	if was, wasUniform := uniformResult(d.before); !isUniform {
+	if was, wasUniform := uniformResult(d.before); !isUniform || !wasUniform && c.removesExceptions(key, d, is) {
 		c.addStatements(d)
+		if len(d.statements) > 0 && c.onlyRearranges(key, d) {
+			d.statements = nil
+		}
 	} else if !wasUniform || was != is {
 		d.pairs = [2][]pairing{unpaired(d.before), unpaired(d.after)}
 		d.statements = []statement{{audience: audience{decision: &decision{kind: defaultDecision}}, to: []serve{constant(is)}}}
@@ -112,6 +115,12 @@ func (c *comparison) compareFlag(key string, withoutValues bool) *difference {
 		c.sizes[key] = d.size()
 	}
 	return d
+}
+
+// removesExceptions reports whether an edit gives all users the result that the default already served. "Everyone gets off" would then
+// hide which users change. A kill or a disable is stated for all users, because its reader must know that it has no exception.
+func (c *comparison) removesExceptions(key string, d *difference, is result) bool {
+	return c.after.meetsPrerequisites(key) && d.before[len(d.before)-1].serve.equal(constant(is))
 }
 
 // applyRenames gives the results before the write their new variant keys, so that the statements are only about other changes.

@@ -6,7 +6,7 @@ func TestDescribe_DisabledRule(t *testing.T) {
 	disabled := func(rule string) string { return withField(rule, `"disabled":true`) }
 	pro := ruleJSON("r", "on", isPro)
 	checkSentences(t,
-		newCase("disabled", "Everyone gets `off`.", putF("off", pro), putF("off", disabled(pro))),
+		newCase("disabled", "Users whose `plan` is `pro` get `off` instead of `on`.", putF("off", pro), putF("off", disabled(pro))),
 		newCase("enabled", proUsers+getOn, putF("off", disabled(pro)), putF("off", pro)),
 		newCase("edited while disabled", "", putF("off", disabled(pro)), putF("off", disabled(ruleJSON("r", "on", isTeam)))),
 		newCase("default behind it", turnsOn, putF("off", disabled(pro)), putF("on", disabled(pro))),

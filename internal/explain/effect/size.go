@@ -18,8 +18,9 @@ const (
 
 // size estimates the fraction of users whose result changes. For a new flag, it is that of the users who do not get the off variant.
 func (d *difference) size() (sum float64) {
-	_, isUniform := uniformResult(d.after)
+	_, endsUniform := uniformResult(d.after)
 	for _, s := range d.statements {
+		isUniform := endsUniform && s.audience.decision.kind == defaultDecision // the statement is about all users
 		from := s.from
 		if d.created {
 			from = new(constant(d.off))

@@ -164,7 +164,7 @@ func (f filter) conditions() (parts []string) {
 	if f.except != nil {
 		at := slices.IndexFunc(f.clauses, func(c evaluator.Clause) bool { return areComparable(*f.except, c) })
 		if bounds[f.except.Operator] == "" || at < 0 || len(f.clauses[at].Values) > 1 {
-			parts = append(parts, clauseText(*f.except, true))
+			parts = append(parts, f.exceptText())
 		} else {
 			opposite := strings.TrimPrefix(operatorVerbs[f.except.Operator].opposite, "is ")
 			parts[len(parts)-len(f.clauses)+at] += " but " + opposite + " " + valuesText(*f.except)
@@ -175,6 +175,21 @@ func (f filter) conditions() (parts []string) {
 	}
 	return parts
 }
+
+// exceptText words the users who fail the clause except. It does not suggest that an attribute is missing if the filter requires it.
+func (f filter) exceptText() string {
+	text := clauseText(*f.except, true)
+	isRequired := f.values != nil && f.attribute == f.except.Attribute || slices.ContainsFunc(f.clauses, func(c evaluator.Clause) bool {
+		return c.Attribute == f.except.Attribute && clauseText(c, false) != "" && !slices.Contains(attributeFreeOperators, c.Operator)
+	})
+	if !isRequired {
+		return text
+	}
+	return strings.Replace(text, " is missing or ", choose(bounds[f.except.Operator] != "", " is ", " "), 1)
+}
+
+// attributeFreeOperators are the operators with a wording whose clauses do not compare a context attribute.
+var attributeFreeOperators = []string{evaluator.OpSegment, evaluator.OpPrerequisite}
 
 // condition returns words such as "who join the sample as it grows from 10 % to 95 %".
 func (b *bucketChange) condition() string {

@@ -265,7 +265,7 @@ func (a *Advisor) otherResults(key string, value *Value) string {
 func (a *Advisor) missedCallers(f Flag) string {
 	counts := a.Counts[f.Key]
 	if counts.NotFound {
-		return "callers whose tokens do not receive it got " + codeDefault
+		return "some callers did not have the flag, and got " + codeDefault
 	}
 	for _, r := range a.Readers {
 		if len(counts.Variants) == 0 && (r.ClientToken && !f.ClientVisible || !r.Scope.Matches(f.Key, f.Owner)) {

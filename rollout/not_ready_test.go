@@ -2,8 +2,11 @@ package rollout_test
 
 import (
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/require"
+
+	"github.com/hoistflags/hoist/fsm"
 )
 
 // A day has 1,440 minutes, so a plan for minute 3,000 is announced at minutes 1,560 and 3,000.
@@ -47,4 +50,15 @@ func runTranscripts(t *testing.T, scripts map[string]string) {
 			})
 		})
 	}
+}
+
+func TestNotReady_NotifiesWithTheReasonAndTheAuthor(t *testing.T) {
+	withSubscriber(t, func(w *world, c *subscriber) {
+		w.approveLaunch(time.Now().Add(time.Hour))
+		w.mustApply(fsm.Freeze{Scope: dev, Reason: "incident"})
+		w.advanceTime(time.Hour + time.Minute)
+		got := c.newestNotification(t, "change.not_ready")
+		require.Equal(t, "warning", got.Severity)
+		require.Regexp(t, `^it was due at .*, but it waits for the end of the freeze .*; planned by ann$`, got.Changes[0].Reason)
+	})
 }

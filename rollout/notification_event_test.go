@@ -32,6 +32,7 @@ func TestNotification_FailedChangeCarriesTheErrorMessage(t *testing.T) {
 	notification := notify.After(f.state(), seq-1, subscription("*"))[0].Notification
 	require.Equal(t, "change.failed", notification.Kind)
 	require.Contains(t, string(notification.Data), "the request is based on revision")
+	require.Contains(t, string(notification.Data), "; planned by ")
 }
 
 func TestNotification_PolicyChangeNamesItsFields(t *testing.T) {

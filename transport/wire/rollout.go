@@ -12,6 +12,7 @@ import (
 
 	"github.com/hoistflags/hoist/fsm"
 	"github.com/hoistflags/hoist/fsm/model"
+	"github.com/hoistflags/hoist/fsm/replay/duration"
 	"github.com/hoistflags/hoist/internal/explain/sentence"
 	"github.com/hoistflags/hoist/internal/format/metrictable"
 	hoistv1 "github.com/hoistflags/hoist/transport/api/hoist/v1"
@@ -187,7 +188,7 @@ func stepText(s *model.Step) string {
 	case s.Hold != nil && s.Hold.Forever():
 		return "hold until promoted"
 	case s.Hold != nil:
-		return "hold " + s.Hold.For.String()
+		return "hold " + duration.Format(s.Hold.For.Of())
 	case s.Approval != nil:
 		return fmt.Sprintf("approval by %d", max(1, s.Approval.Count))
 	case s.Gates != nil:

@@ -36,7 +36,7 @@ func Rollout(r *model.Rollout, h Hindrances) string {
 	for _, w := range r.Waiting() {
 		switch w.Reason {
 		case model.ReasonManual:
-			text = join(text, withReason("Paused by "+actorName(w.By), w.Why))
+			text = join(text, describeManualPause(w))
 		case model.ReasonApproval:
 			text = join(text, describeApprovals(r))
 		default:
@@ -44,6 +44,14 @@ func Rollout(r *model.Rollout, h Hindrances) string {
 		}
 	}
 	return cmp.Or(text, join(list.describeRequests(), list.describeWait(), list.describeMissingUsers(), describeProgress(r, h, list)))
+}
+
+// describeManualPause describes the pause by an operator, or the hold after a stop.
+func describeManualPause(w model.Wait) string {
+	if w.Stop != 0 {
+		return "Held" + strings.TrimPrefix(w.Why, "it is held") + ". It continues when someone resumes it."
+	}
+	return withReason("Paused by "+actorName(w.By), w.Why)
 }
 
 // EndEvent returns the event that ended a rollout, or nil for a live rollout.

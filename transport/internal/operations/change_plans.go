@@ -1,11 +1,14 @@
 package operations
 
 import (
+	"bytes"
 	"cmp"
 	"fmt"
+	"slices"
 	"strings"
 
 	"github.com/go-json-experiment/json"
+	"github.com/go-json-experiment/json/jsontext"
 
 	"github.com/hoistflags/hoist/fsm"
 	"github.com/hoistflags/hoist/fsm/model"
@@ -120,7 +123,7 @@ func planSettingDetails(p *model.Plan) []*hoistv1.ChangedDetail {
 		addSetting("buckets by %s", p.Target.By)
 	}
 	if len(p.Analysis.Args) > 0 {
-		addSetting("arguments %s", planJSON(p.Analysis.Args))
+		addSetting("arguments: %s", strings.Join(settingTexts(planJSON(p.Analysis.Args)), ", "))
 	}
 	for _, ring := range p.Rings {
 		addSetting("ring %s: segments %s", ring.Name, strings.Join(ring.Segments, ", "))
@@ -134,7 +137,9 @@ func planSettingDetails(p *model.Plan) []*hoistv1.ChangedDetail {
 	}
 	for _, m := range metrics {
 		record := planJSON(m)
-		d := &hoistv1.ChangedDetail{Code: detailMetric, Message: "metric " + string(record), Record: record}
+		settings := slices.DeleteFunc(settingTexts(record), func(text string) bool { return text == "name "+m.Name })
+		message := strings.TrimSuffix("metric "+m.Name+": "+strings.Join(settings, "; "), ": ")
+		d := &hoistv1.ChangedDetail{Code: detailMetric, Message: message, Record: record}
 		if p.DryRun(m.Name) {
 			d.Code, d.Message = detailDryRunMetric, d.GetMessage()+" (dry run: its result is ignored)"
 		}
@@ -150,6 +155,22 @@ func planSettingDetails(p *model.Plan) []*hoistv1.ChangedDetail {
 		addSetting("it completes at once if the variant completed here recently (rollbackWindow)")
 	}
 	return details
+}
+
+// settingTexts returns each value of a part of a plan after its path, such as "prometheus.query up". record is the result of planJSON.
+func settingTexts(record []byte) (texts []string) {
+	decoder := jsontext.NewDecoder(bytes.NewReader(record))
+	for {
+		token, err := decoder.ReadToken()
+		if err != nil { // the record is valid, so this is its end
+			return texts
+		}
+		container, tokens := decoder.StackIndex(decoder.StackDepth())
+		isName := container == '{' && tokens%2 == 1
+		if !isName && !strings.ContainsRune("{}[]", rune(token.Kind())) {
+			texts = append(texts, strings.Join(slices.Collect(decoder.StackPointer().Tokens()), ".")+" "+token.String())
+		}
+	}
 }
 
 func experimentPlanLines(p *model.ExperimentPlan) []string {

@@ -188,7 +188,7 @@ func TestChangedItems_DescribeEachCommand(t *testing.T) {
 		"deleted flag":   {fsm.DeleteFlag{Scope: dev, Key: "old"}, "REMOVED", ""},
 		"edited segment": {fsm.PutSegment{Scope: dev, Segment: segmentOfKeys("beta", "user-1", "user-2")}, "MODIFIED", "included +1"},
 		"new template": {fsm.PutTemplate{Scope: dev, Template: decodeTemplateJSON(t, globalMetricTemplate("slow", false))},
-			"ADDED", "metric {"},
+			"ADDED", "metric "},
 		"new schedule": {fsm.PutSchedule{Scope: dev, Schedule: &model.Schedule{Flag: "old", Action: model.ActionDisable,
 			Start: model.Instant(hoursAhead(1).UnixMilli())}}, "ADDED", "disable"},
 		"added keys": {fsm.EditMembers{Scope: dev, Key: "beta", Add: []string{"user-2"}}, "MODIFIED", "adds user-2"},

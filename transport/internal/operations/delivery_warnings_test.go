@@ -34,7 +34,7 @@ func (f *fixture) reportProxy(o model.RouteOutput) {
 func TestDeliveryWarnings_NameFailingServerOnlyForStops(t *testing.T) {
 	t.Parallel()
 	const warning = "server node-3 has not responded for 12s, and may serve outdated flags; " +
-		"check it with hoist cluster status"
+		"an admin can check it with hoist cluster status"
 	f := newFixture(t, func(c *operations.Config) { c.Peers = &partitionedPeers{} })
 	requireWarning(t, "", f.mustPut(dev, booleanFlag(t, "pay")), problem.NotDelivered)
 	requireWarning(t, "", f.mustSetEnabled(dev, "pay", false, &writeOptions{ChangeTitle: "later"}), problem.NotDelivered)

@@ -183,9 +183,10 @@ func TestScheduleWarnings_ForFlagFiles(t *testing.T) {
 	require.Empty(t, diff(), "the files remove the rule")
 	f.apply(fsm.DropSchedule{Scope: dev, Flag: "checkout", ID: id})
 
-	killed := f.apply(fsm.KillRollouts{Scope: dev}).Revision
+	f.apply(fsm.KillRollouts{Scope: dev})
 	fileID := schedule.PublicID()
-	held := fmt.Sprintf("schedule %[1]s is held since revision %[2]d; to resume it: hoist flag schedule resume %[1]s", fileID, killed)
+	held := fmt.Sprintf("schedule %[1]s is held, because a kill has stopped it; to resume it: hoist flag schedule resume %[1]s -e dev",
+		fileID)
 	require.Equal(t, []string{held}, diff())
 	schedule.Levels[0].Weight = 20_000
 	require.Equal(t, []string{held}, diff(), "an edit does not resume it")

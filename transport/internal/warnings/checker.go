@@ -42,6 +42,7 @@ var warningChecks = []warningCheck{
 	(*Checker).clusterTimeWarnings,
 	(*Checker).driftWarnings,
 	(*Checker).blockedWarnings,
+	(*Checker).frozenPlanWarnings,
 	(*Checker).conflictWarnings,
 	(*Checker).commandWarnings,
 	(*Checker).haltedByKillWarnings,

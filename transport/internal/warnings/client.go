@@ -150,7 +150,8 @@ func (checker *Checker) Review(ctx context.Context, preview *changereview.Previe
 
 // ReviewFiles returns the warnings that the receipt of an apply would have about its definitions and clients.
 func (checker *Checker) ReviewFiles(ctx context.Context, state *fsm.State, w impact.Write) problem.List {
-	return markInformational(withFlagWarnings(checker.Impact.Review)(ctx, state, w), w.Before, writeIntent{isFromFiles: true})
+	found := markInformational(withFlagWarnings(checker.Impact.Review)(ctx, state, w), w.Before, writeIntent{isFromFiles: true})
+	return append(willHoldWarnings(state, w.Before, w.After, nil), found...)
 }
 
 // previewWarnings checks a pending request against clients.
@@ -178,6 +179,7 @@ func previewWarnings(ctx context.Context, p *changereview.Preview, check writeCh
 		}
 	}
 	return slices.Concat(
+		willHoldWarnings(state, p.Before, p.After, p.Change),
 		applyWarnings(ctx, state, p.Before, p.Change),
 		emptiedStepWarnings(ctx, state, p.Before, p.After, p.Change),
 		warnings,

@@ -42,7 +42,7 @@ func Undelivered(directory *clients.Directory, env *fsm.Environment, revision ui
 	failing := directory.FailingServers()
 	for _, name := range slices.Sorted(maps.Keys(failing)) {
 		servers = append(servers, problem.New(problem.NotDelivered, "server %s %s, and may serve outdated flags", name, failing[name]).
-			WithRemedy("check it with hoist cluster status"))
+			WithRemedy("an admin can check it with hoist cluster status"))
 	}
 	for _, c := range directory.LostEdges(model.Scope{Tenant: env.Tenant(), Environment: env.Key()}) {
 		warning := problem.New(problem.NotDelivered, "%s %s, so its clients and proxies may not get this write", c.Name(), c.Reason)

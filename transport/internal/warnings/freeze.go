@@ -2,6 +2,7 @@ package warnings
 
 import (
 	"cmp"
+	"context"
 	"slices"
 
 	"github.com/hoistflags/hoist/fsm"
@@ -10,6 +11,30 @@ import (
 	"github.com/hoistflags/hoist/transport/internal/impact"
 	"github.com/hoistflags/hoist/transport/internal/problem"
 )
+
+// frozenPlanWarnings reports that the request or the schedules that a write has planned will wait for the end of a freeze.
+func (*Checker) frozenPlanWarnings(_ context.Context, w *Write) problem.List {
+	env, ok := w.readableEnvironment()
+	if !ok || len(env.Freezes()) == 0 || !w.Receipt.GetChanged() {
+		return nil
+	}
+	waits := func(name string, f *model.Frozen, at int64) problem.List {
+		if f == nil || f.Until != 0 && f.Until <= at {
+			return nil
+		}
+		return problem.List{problem.New(problem.DuringFreeze, "the %s is frozen (%s), so %s does not run until the freeze ends",
+			f.ScopeText(), f.Reason, name)}
+	}
+	if c, ok := w.ChangeRequest(env, w.Receipt); ok && c.Kind == fsm.ChangeEdit && c.Status == fsm.ChangePending && c.StartTime() != 0 {
+		return waits("this request", env.FreezeOf(c), c.StartTime()) // blockedWarnings reports a scheduled request
+	}
+	for _, x := range env.ScheduledOf(w.Target.Key) {
+		if x.Revision == w.revision() && x.Next() != "" {
+			return waits("schedule "+x.Schedule.ID, env.FrozenFor(x.Flag), instantMillis(x.Next()))
+		}
+	}
+	return nil
+}
 
 // freezeWarning reports that a write gives a feature to more users during a freeze, which blocks no edit. A freeze holds a request with a
 // start time, so that needs no warning.

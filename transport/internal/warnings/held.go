@@ -108,23 +108,34 @@ func resumedWarnings(env *fsm.Environment, revision uint64) (warnings problem.Li
 }
 
 func heldWarning(env *fsm.Environment, plan fsm.HeldPlan, state string) problem.Problem {
-	name, kind, command := plan.Kind+" "+plan.ID, model.ObjectChange, "hoist flag schedule resume "+plan.ID
-	switch plan.Kind {
-	case "request":
-		name, command = fmt.Sprintf("request %q", plan.Title), command+ChangeOptionIn(env)
-	case "promotion":
+	command := "hoist flag schedule resume " + plan.ID
+	if plan.Kind != "rollout" { // it continues under the approval that it has
 		command += ChangeOptionIn(env)
-	case "rollout":
-		kind = model.ObjectRollout
-	case "schedule":
-		name, kind, command = name+" of flag "+plan.Flags[0], objectSchedule, command+ChangeOptionIn(env)
 	}
-	text := name + " " + state
-	if plan.Hold.DueAt != 0 {
-		text += ", with its step at " + problem.TimeText(plan.Hold.DueAt)
-	}
+	name, kind := namePlan(plan)
+	text := name + " " + state + heldStepText(plan)
 	if len(plan.Hold.Kills) > 0 {
 		text += "; its kills still run"
 	}
 	return problem.New(problem.Held, "%s", text).About(kind, plan.ID).WithTime(plan.Hold.DueAt).WithCommand("to resume it", command)
+}
+
+// namePlan returns the name of a plan in a message, and the kind of its object.
+func namePlan(plan fsm.HeldPlan) (string, model.ObjectKind) {
+	switch plan.Kind {
+	case "request":
+		return fmt.Sprintf("request %q", plan.Title), model.ObjectChange
+	case "rollout":
+		return "rollout " + plan.ID, model.ObjectRollout
+	case "schedule":
+		return "schedule " + plan.ID + " of flag " + plan.Flags[0], objectSchedule
+	}
+	return plan.Kind + " " + plan.ID, model.ObjectChange
+}
+
+func heldStepText(plan fsm.HeldPlan) string {
+	if plan.Hold.DueAt == 0 {
+		return ""
+	}
+	return ", with its step at " + problem.TimeText(plan.Hold.DueAt)
 }

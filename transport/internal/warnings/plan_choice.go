@@ -43,20 +43,11 @@ func planNames(plans []fsm.HeldPlan) string {
 	const maxNamed = 10
 	var names []string
 	for _, plan := range plans[:min(len(plans), maxNamed)] {
-		names = append(names, describePlan(plan))
+		name, _ := namePlan(plan)
+		names = append(names, name)
 	}
 	if more := len(plans) - maxNamed; more > 0 {
 		names = append(names, fmt.Sprintf("%d more plans", more))
 	}
 	return strings.Join(names, " and ")
-}
-
-func describePlan(plan fsm.HeldPlan) string {
-	switch plan.Kind {
-	case "request":
-		return fmt.Sprintf("request %q", plan.Title)
-	case "schedule":
-		return "schedule " + plan.ID + " of flag " + plan.Flags[0]
-	}
-	return plan.Kind + " " + plan.ID
 }

@@ -86,7 +86,7 @@ analysis: {background: {metrics: [{name: buys, interval: 30s, outcomes: {metric:
 `)
 	mustFail(t, failure.ExitUsage, "change apply ID --wait", "rollout", "start", "-f", plan, "--edit-change", "t", "--wait")
 	id := regexp.MustCompile(`rollout watch (beta-\d+)`).
-		FindStringSubmatch(through("metric {\"name\":\"buys\"", "rollout", "start", "-f", plan))[1]
+		FindStringSubmatch(through("metric buys: ", "rollout", "start", "-f", plan))[1]
 	mustRun(t, "rollout", "abort", id)
 	through("retry", "rollout", "retry", id)
 	mustRun(t, "rollout", "abort", id)

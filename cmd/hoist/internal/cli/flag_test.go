@@ -177,7 +177,7 @@ func TestHints_KeepConnectionOptions(t *testing.T) {
 	hoisttest.Setenv(t, "HOIST_ADDR", "127.0.0.1:1")
 	got := runHoist(t, "flag", "enable", "gift-cards", "--addr", url, "--change", "sell them")
 	require.Zero(t, got.Code, got.Stderr)
-	require.Regexp(t, "hoist change apply [0-9a-f-]+ --addr "+url+"\n", got.Stderr)
+	require.Regexp(t, "hoist change apply ID --addr "+url+"\n", got.Stderr)
 }
 
 func TestErrors_PrintEachProblemOnce(t *testing.T) {

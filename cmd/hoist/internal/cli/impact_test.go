@@ -36,7 +36,7 @@ func TestImpact_InDiffAndChangeRequest(t *testing.T) {
 		require.Equal(t, http.StatusOK, response.StatusCode)
 	}
 	const summary, typo = "33.3% of recent contexts (1 of 3) would get another result", `did you mean "plan"?`
-	comment := mustFail(t, different, typo, "diff", files, "--impact", "-o", "markdown").Stdout
+	comment := mustFail(t, different, "1 difference", "diff", files, "--impact", "-o", "markdown").Stdout
 	fragments := []string{
 		"```diff\n~ flag checkout", typo, summary, "| `checkout` | rule `pro` | `off` → `on` | 1 | 33.3% |", "covers only `@shop` (3)",
 	}

@@ -92,7 +92,8 @@ func TestFailure_NamesEmergencyChangeOnlyIfAccepted(t *testing.T) {
 	}
 	for _, write := range []string{"flag set beta --default off", "flag disable beta"} {
 		stderr := mustFail(t, failure.ExitConflict, advice, strings.Fields(write)...).Stderr
-		require.Contains(t, stderr, "try: hoist "+write+" --change TITLE\n")
+		require.Contains(t, stderr, "try: hoist "+write+" "+advice+"\n")
+		require.Contains(t, stderr, "or: hoist "+write+" --change TITLE\n")
 		require.Contains(t, mustRun(t, strings.Fields(write+" "+advice)...), "at revision")
 	}
 }

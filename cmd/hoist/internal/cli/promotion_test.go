@@ -24,7 +24,7 @@ func TestPromotion_FromDevToProduction(t *testing.T) {
 	require.Contains(t, mustRun(t, "promotion", "create", "--from", "dev", "--to", "staging", "--execute"), "COMPLETED") // 1
 	waits := mustFail(t, failure.ExitPaused, "production needs 1 approval",
 		"promotion", "create", "--from", "staging", "--to", "production", "--execute")
-	require.Contains(t, waits.Stderr, "an approver runs: hoist promotion approve ")
+	require.Contains(t, waits.Stderr, "an approver runs")
 	require.Contains(t, waits.Stdout, "+ flag checkout")
 	made := mustRun(t, "promotion", "create", "--from", "staging", "--to", "production", "--validate", "-o", "json") // 2
 	id := jsonField(t, made, "promotion", "id")

@@ -114,7 +114,7 @@ func TestRolloutStart_ExitCodes(t *testing.T) {
 	out := mustRun(t, "rollout", "start", "-f", slow, "-o", "json", "--yes")
 	require.Regexp(t, `"phase": "(progressing|holding)"`, out, "it is shown as it is by now")
 	id := strings.Fields(mustRun(t, "rollout", "list", "--live", "-o", "name"))[0]
-	require.Contains(t, mustRun(t, "rollout", "status", id), "hold 1h0m0s")
+	require.Contains(t, mustRun(t, "rollout", "status", id), "hold 1h ")
 	require.Contains(t, mustRun(t, "flag", "list", "-o", "wide"), "rollout/"+id)
 	require.Regexp(t, `\d+ %`, mustRun(t, "flag", "list"), "the flag is not off for all users")
 	mustRun(t, "rollout", "promote", id, "--full", "--reason", "verified by hand")

@@ -90,7 +90,7 @@ func TestRolloutStart_PolicyTemplates(t *testing.T) {
 
 	id = requireRejectedThenOpenChange(t, append(start, "--arg", "service=empty", "--by", "account")...)
 	shown := mustRun(t, "change", "get", id)
-	require.Contains(t, shown, `arguments {"service":"empty"}`)
+	require.Contains(t, shown, "arguments: service empty")
 	require.Contains(t, shown, "buckets by account")
 	require.Contains(t, mustRun(t, append(start, "--arg", "service=shop")...), "started")
 }

@@ -1,6 +1,7 @@
 package program
 
 import (
+	"errors"
 	"slices"
 	"strings"
 
@@ -10,11 +11,12 @@ import (
 	"github.com/hoistflags/hoist/cmd/hoist/internal/failure"
 	"github.com/hoistflags/hoist/cmd/hoist/internal/output"
 	"github.com/hoistflags/hoist/fsm/model"
-	hoistv1 "github.com/hoistflags/hoist/transport/api/hoist/v1"
+	"github.com/hoistflags/hoist/transport/client"
 )
 
 // nextCommand returns the command line that continues after the server has rejected c, or "" if the rejection has no single one.
-func nextCommand(a *command.App, c *cobra.Command, args []string, info *hoistv1.ErrorInfo) string {
+func nextCommand(a *command.App, c *cobra.Command, args []string, err error) string {
+	info := client.Info(err)
 	kind, detail := model.Kind(info.GetCode()), info.GetDetail()
 	change := c.Flags().Lookup("change")
 	isAboutPromotion := c.HasParent() && c.Parent().Name() == "promotion" && c.Flags().NArg() == 1
@@ -30,17 +32,31 @@ func nextCommand(a *command.App, c *cobra.Command, args []string, info *hoistv1.
 		return failure.Step(line+a.Target.Options, detail.GetRemedy())
 	case info.GetHint() != "":
 	case kind == model.KindProtected && change != nil && !change.Changed && c.Flags().ArgsLenAtDash() < 0:
-		hint := commandLine(args) + " --change TITLE"
-		if c.CommandPath() == "hoist flag disable" {
-			hint += "\n   or: hoist flag kill " + output.ShellWord(c.Flags().Arg(0)) + a.ScopedOptions()
-		}
-		return hint
+		return protectedCommands(a, c, args, errors.Is(err, command.ErrEmergencyAllowed))
 	case kind == model.KindStale && isAboutPromotion:
 		return "hoist promotion validate " + output.ShellWord(c.Flags().Arg(0)) + a.Target.Options
 	case kind == model.KindDrift && isAboutPromotion:
 		return "hoist promotion drift " + output.ShellWord(c.Flags().Arg(0)) + a.Target.Options
 	}
 	return ""
+}
+
+// protectedCommands returns the alternatives to a write that a protected environment has rejected. One that takes effect at once comes
+// first, because an incident cannot wait for an approval.
+func protectedCommands(a *command.App, c *cobra.Command, args []string, isEmergencyAllowed bool) string {
+	const emergency = "in an emergency; it takes effect at once, and is reviewed afterwards"
+	var lines []string
+	if isEmergencyAllowed {
+		lines = append(lines, failure.Step(commandLine(args)+" --comment REASON", emergency))
+	}
+	lines = append(lines, commandLine(args)+" --change TITLE")
+	switch c.CommandPath() {
+	case "hoist flag disable":
+		lines = append(lines, "hoist flag kill "+output.ShellWord(c.Flags().Arg(0))+a.ScopedOptions())
+	case "hoist segment remove": // no edit of a segment is an emergency change, because a segment can also block users
+		lines = append(lines, failure.Step("hoist flag target FLAG off USER --comment REASON"+a.ScopedOptions(), "in an emergency, for each flag"))
+	}
+	return strings.Join(lines, "\n   or: ")
 }
 
 // lacksEnvironment reports whether a command line has no -e, although its command accepts that option.

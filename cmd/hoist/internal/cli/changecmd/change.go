@@ -375,7 +375,7 @@ func isComment(e *hoistv1.ChangeEvent) bool { return e.GetMove() == string(fsm.C
 
 // resetCauseText words why a change request has lost its approvals, until it is approved or edited again.
 func resetCauseText(events []*hoistv1.ChangeEvent) string {
-	events = slices.DeleteFunc(slices.Clone(events), isComment)
+	events = slices.DeleteFunc(slices.Clone(events), func(e *hoistv1.ChangeEvent) bool { return isComment(e) || e.GetMove() == "not-ready" })
 	if len(events) == 0 || events[len(events)-1].GetMove() != "reset-approvals" {
 		return ""
 	}
@@ -462,7 +462,7 @@ func describeUndoneWrite(w *hoistv1.ItemWrite) string {
 	return text
 }
 
-// showAllowedActions prints the subcommands that are valid in the current state.
+// showAllowedActions prints the subcommands that are valid in the current state. Only "get" calls it, because a write names one next step.
 func showAllowedActions(a *command.App, noun, id string, actions []string) {
 	if len(actions) > 0 {
 		a.Notef("next: %s (hoist %s … %s)", strings.Join(actions, ", "), noun, id)
@@ -529,6 +529,5 @@ func transitionChange(
 		showStartTime(a, c)
 	}
 	showBlockers(a, c.GetBlockers())
-	showAllowedActions(a, "change", r.GetId(), c.GetAllowed())
 	return nil
 }

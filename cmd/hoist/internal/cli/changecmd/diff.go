@@ -121,7 +121,9 @@ func showDiff(ctx context.Context, a *command.App, n *remote.Node, response *hoi
 		}
 	}
 	l.PrintFindingsOfChanges(a, response.GetChanges())
-	showApplyWarnings(a, withoutStoppedRequests(a, withoutRejection(response), response.GetEffect()))
+	if a.Output != "markdown" { // the comment has the warnings
+		showApplyWarnings(a, withoutStoppedRequests(a, withoutRejection(response), response.GetEffect()))
+	}
 	if flagfiles.WithheldError(response.GetWarnings()) != nil {
 		return &failure.Error{Code: failure.ExitDifferent}
 	}

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"slices"
 
 	"github.com/spf13/cobra"
 
@@ -174,19 +175,19 @@ func reportPendingApproval(a *command.App, p *hoistv1.Promotion, execute bool) e
 	if p.GetStatus() != "VALIDATED" || p.GetRequiredApprovals() == 0 {
 		return nil
 	}
-	next := fmt.Sprintf("an approver runs: hoist promotion approve %s; then: hoist promotion execute %[1]s", p.GetId()+a.Target.Options)
+	next := "an approver runs hoist promotion approve ID" + a.Target.Options
 	if p.GetStartAt() != nil {
-		next = fmt.Sprintf("an approver runs: hoist promotion approve %s; the last approval schedules it", p.GetId()+a.Target.Options)
+		next += " (the last approval schedules it)"
 	}
 	if execute {
 		return &failure.Error{
 			Code: failure.ExitPaused,
-			Try:  next,
+			Try:  "an approver runs: hoist promotion approve " + p.GetId() + a.Target.Options,
 			Message: fmt.Sprintf("%s needs %s, so nothing was executed", p.GetTargetEnvironment(),
 				english.Plural(int(p.GetRequiredApprovals()), "approval", "")),
 		}
 	}
-	a.Notef("%s", next)
+	a.Notef("next: %s", next)
 	return nil
 }
 
@@ -208,7 +209,9 @@ func showValidation(ctx context.Context, a *command.App, n *remote.Node, p *hois
 		if p.GetStatus() != "INVALID" {
 			promotionSubject(p).showImpactInTable(ctx, a, n)
 		}
-		showAllowedActions(a, "promotion", p.GetId(), p.GetAllowed())
+		if slices.Contains(p.GetAllowed(), "execute") && p.GetStartAt() == nil {
+			a.Notef("next: hoist promotion execute ID%s", a.Target.Options)
+		}
 	}
 	if p.GetStatus() == "INVALID" {
 		return &failure.Error{
@@ -432,7 +435,7 @@ func transitionPromotion(
 		return err
 	}
 	if r.GetMove() == "validate" {
-		return showValidation(ctx, a, n, p)
+		return cmp.Or(showValidation(ctx, a, n, p), reportPendingApproval(a, p, false))
 	}
 	if r.GetMove() == string(fsm.ChangeActionApprove) {
 		return concludeApproval(ctx, a, w, "promotion", promotionSubject(p), func() error {
@@ -452,9 +455,6 @@ func transitionPromotion(
 			Message: "the rollback was requested, and needs approval; nothing was rolled back yet",
 			Try:     fmt.Sprintf("an approver runs: hoist change approve %s; then: hoist change apply %[1]s", id),
 		}
-	}
-	if a.Output == "table" {
-		showAllowedActions(a, "promotion", r.GetId(), p.GetAllowed())
 	}
 	if pending {
 		return &failure.Error{

@@ -16,6 +16,7 @@ import (
 	"github.com/hoistflags/hoist/cmd/hoist/internal/remote"
 	"github.com/hoistflags/hoist/fsm"
 	"github.com/hoistflags/hoist/fsm/replay/itemnode"
+	"github.com/hoistflags/hoist/fsm/model"
 	"github.com/hoistflags/hoist/internal/explain/serving"
 	hoistv1 "github.com/hoistflags/hoist/transport/api/hoist/v1"
 )
@@ -81,10 +82,11 @@ SERVES sums up who gets each flag now. "hoist flag get" shows the exact rules.`,
 				return &failure.Error{Code: failure.ExitUsage, Try: "hoist flag list -e " + args[0] + a.Target.Options,
 					Message: output.Sprintf("no flag in %s matches %q, which is an environment", n.Environment, args[0])}
 			}
+			view := flagListView(cmd.Context(), a, n, list)
 			if len(args) > 0 || request.GetQuery()+request.GetOwner()+request.GetKind() != "" || len(request.GetTags()) > 0 || killed {
-				return a.ShowList(flagListView(a, list), "No flags in %s match the filters.", n.Environment)
+				return a.ShowList(view, "No flags in %s match the filters.", n.Environment)
 			}
-			return a.ShowList(flagListView(a, list), "No flags in %s. Create one with: hoist flag create KEY", n.Environment)
+			return a.ShowList(view, "No flags in %s. Create one with: hoist flag create KEY", n.Environment)
 		},
 	}
 	f := c.Flags()
@@ -157,9 +159,18 @@ func flagsView(list *hoistv1.ListFlagsResponse) output.View {
 	return v
 }
 
-// flagListView is flagsView, except that a terminal shows the last change including overrides. Scripts keep the time of the definition.
-func flagListView(a *command.App, list *hoistv1.ListFlagsResponse) output.View {
+// flagListView is flagsView with a mark on the flags that have a held plan. A terminal shows the last change including overrides, whereas
+// scripts keep the time of the definition.
+func flagListView(ctx context.Context, a *command.App, n *remote.Node, list *hoistv1.ListFlagsResponse) output.View {
 	v := flagsView(list)
+	if a.ShowsTable() {
+		held, column := fetchFlagsWithHeldPlans(ctx, n), slices.Index(v.Header, "SERVES")
+		for i, key := range v.Names {
+			if held[key] {
+				v.Rows[i][column] += " (plan held)"
+			}
+		}
+	}
 	if output.IsTerminal(a.Stdout) {
 		column := slices.Index(v.Header, "UPDATED")
 		v.Header[column] = "CHANGED"
@@ -168,6 +179,21 @@ func flagListView(a *command.App, list *hoistv1.ListFlagsResponse) output.View {
 		}
 	}
 	return v
+}
+
+// fetchFlagsWithHeldPlans returns no keys if the plans cannot be read, because the mark is optional.
+func fetchFlagsWithHeldPlans(ctx context.Context, n *remote.Node) map[string]bool {
+	list, _ := n.Schedules.List(ctx, &hoistv1.ListSchedulesRequest{Environment: n.Environment, Status: string(model.ScheduleHeld)})
+	keys := map[string]bool{}
+	for _, s := range list.GetSchedules() {
+		keys[s.GetFlag()] = true
+	}
+	for _, w := range list.GetPlannedWrites() {
+		for _, key := range w.GetFlags() {
+			keys[key] = true
+		}
+	}
+	return keys
 }
 
 func typeText(f *hoistv1.Flag) string {

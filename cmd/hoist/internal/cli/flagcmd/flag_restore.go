@@ -113,6 +113,8 @@ func undoChange(ctx context.Context, a *command.App, n *remote.Node, w *command.
 			help = "hoist flag schedule list " + key + "; or hoist flag kill " + key + ", which holds its planned raises"
 		} else if verb == (fsm.KillRollouts{}).Verb() {
 			help = "hoist flag schedule list " + key + " and hoist flag schedule resume ID, to resume a schedule; or " + help
+		} else if verb == (fsm.PutFlag{}).Verb() { // the edit only cut a schedule
+			help = "hoist flag schedule list " + key + " and hoist flag schedule resume ID, to end the cut"
 		} else if verb == "flag.disable" { // the disable only ended an occurrence
 			help = "hoist flag schedule --help"
 		}

@@ -142,6 +142,9 @@ func rolloutGetCommand(a *command.App) *cobra.Command {
 
 // phaseText returns the phase, with the reason for waiting if there is one.
 func phaseText(r *hoistv1.Rollout) string {
+	if r.GetHold() != nil {
+		return r.GetPhase() + "(held)"
+	}
 	if r.GetReason() != "" {
 		return r.GetPhase() + "(" + r.GetReason() + ")"
 	}

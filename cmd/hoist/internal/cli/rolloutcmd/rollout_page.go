@@ -71,6 +71,9 @@ func addRolloutTitle(p *output.Page, r *hoistv1.Rollout) {
 		candidate += " in rule " + rule
 	}
 	status := output.StatusWords(r.GetPhase())
+	if r.GetHold() != nil {
+		status = output.StatusWords(string(model.ScheduleHeld))
+	}
 	if r.GetEndedAt() == nil {
 		status += " at " + sentence.Percent(r.GetWeight())
 	} else if r.GetRemainingWeight() > 0 {

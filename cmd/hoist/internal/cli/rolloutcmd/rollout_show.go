@@ -24,7 +24,7 @@ import (
 //
 //	checkout-42  flag new-checkout, default: off → on  attempt 1  holding at 10%
 //	  ✓  0  setWeight 10%               10%
-//	  ▶  1  hold 10m0s                  10%  4m12s left
+//	  ▶  1  hold 10m                    10%  4m12s left
 //	     2  setWeight 50%               50%
 func rolloutStatusLines(r *hoistv1.Rollout, now time.Time, wide bool) []string {
 	lines := []string{fmt.Sprintf("%s  flag %s, %s: %s → %s  attempt %d  %s at %s", r.GetId(), r.GetFlag(), r.GetSeat(), r.GetStable(),
@@ -40,7 +40,13 @@ func rolloutStatusLines(r *hoistv1.Rollout, now time.Time, wide bool) []string {
 		lines = append(lines, "  cause: "+r.GetCause())
 	}
 	for _, w := range r.GetWaits() {
+		if r.GetHold() != nil && w.GetReason() == string(model.ReasonManual) && w.GetBy().GetKind() == model.ActorSystem {
+			continue // the summary has the hold
+		}
 		lines = append(lines, "  "+waitLine(w))
+	}
+	if r.GetHold() != nil {
+		lines = append(lines, "  to resume it: hoist rollout resume "+r.GetId()+" -e "+r.GetEnvironment())
 	}
 	if f := r.GetFreeze(); f != nil {
 		lines = append(lines, fmt.Sprintf("  frozen %s: %s", output.ByActor(f.GetBy()), f.GetReason()))

@@ -42,6 +42,21 @@ test("start form: plans a rollout in another zone for a time after a freeze, and
   await page.getByRole("region", { name: "Scheduled" }).getByText("Will run").waitFor();
 });
 
+test("start form: plans a rollout during a freeze without an end", async (t) => {
+  const { hoist, open } = await start(t);
+  await hoist.call("RolloutService/Freeze", { reason: "Incident" });
+  const page = await open("start=chat");
+  await page.getByRole("radio", { name: "Later" }).check();
+  await typeInto(page.getByLabel("Start time"), "2040-07-02T09:00");
+  await page
+    .getByText(/if the freeze has ended/)
+    .first()
+    .waitFor();
+  await button(page, "Schedule").click();
+  await page.getByText("The rollout is scheduled for").waitFor();
+  assert.equal(await hoist.evaluateVariant("chat"), "off");
+});
+
 test("start form: a scheduled rollout does not compete with its own edit", async (t) => {
   const { hoist, open } = await start(t);
   await hoist.call("RolloutService/Start", { plan, write: { startAt: "2040-07-02T13:00:00Z" } });

@@ -8,7 +8,8 @@ let hoist;
 
 before(async () => {
   const flag = (key, served) => ({ key, type: "boolean", enabled: true, default: served });
-  hoist = await startDevServer({ flags: [flag("cart", "off"), flag("search", "off"), flag("wallet", "on"), flag("pay", "on")] });
+  const flags = [flag("cart", "off"), flag("search", "off"), flag("tidy", "off"), flag("wallet", "on"), flag("pay", "on")];
+  hoist = await startDevServer({ flags });
 });
 
 after(() => hoist?.stop());
@@ -58,4 +59,24 @@ test("bulk unkill: shows who made each kill and why", async (t) => {
   await dialog.getByRole("button", { name: /^Unkill/ }).click();
   await page.getByText("2 flags are unkilled").waitFor();
   assert.equal(await hoist.evaluateVariant("wallet"), "on");
+});
+
+test("held rollout: the lists say so, and its page names the stop and resumes it", async (t) => {
+  const rules = [{ id: "staff", if: [{ attribute: "plan", operator: "in", values: ["staff"] }], then: { variant: "on" } }];
+  const { flag } = (await hoist.call("FlagService/Get", { environment: "dev", key: "tidy" })).state;
+  await hoist.call("FlagService/Put", { environment: "dev", flag: { ...flag, rules } });
+  const { rollout } = await hoist.call("RolloutService/Start", { environment: "dev", fromTemplate: { flag: "tidy", noAnalysis: true } });
+  await hoist.call("FlagService/Put", { environment: "dev", flag: { ...flag, rules: [{ ...rules[0], disabled: true }] } });
+  const page = await open(t, "at=flags");
+  await page.getByRole("row", { name: /tidy/ }).getByText("held", { exact: true }).waitFor();
+  await page.goto(`${hoist.url}/ui/?env=dev&at=rollouts`);
+  await page.getByText(/^Held at 10\s%/).waitFor();
+  await page.goto(`${hoist.url}/ui/?env=dev&rollout=${rollout.id}`);
+  await page
+    .getByText(/Held, because an edit of flag tidy/)
+    .first()
+    .waitFor();
+  await button(page, "Resume").click();
+  await button(page.getByRole("dialog"), "Resume").click();
+  await page.getByRole("heading", { name: /Running at 10\s%/ }).waitFor();
 });

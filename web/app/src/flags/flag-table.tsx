@@ -87,7 +87,7 @@ function Progress({ flag }: { flag: string }) {
   return r ? (
     <a class={r.needsHuman ? "badge wait" : "badge live"} href={screen({ rollout: r.id })} title={withoutAdvice(r.summary)}>
       <Icon name={r.phase === "paused" ? "pause" : "rollout"} />
-      <span class={r.phase === "paused" ? undefined : "hide"}>{r.phase === "paused" ? "paused" : "rollout"}</span>
+      <span class={r.phase === "paused" ? undefined : "hide"}>{r.hold ? "held" : r.phase === "paused" ? "paused" : "rollout"}</span>
     </a>
   ) : null;
 }

@@ -79,7 +79,7 @@ export function PlannedList({
 /** PlannedMark shows the day of a flag's next planned change. A change that will not run takes precedence, because it needs attention. */
 export function PlannedMark({ env, flag }: { env: string; flag: string }) {
   const changes = plannedChangesOf(env, flag);
-  const change = changes.find(needsAttention) ?? changes.find((c) => c.at);
+  const change = changes.find((c) => c.heldBy) ?? changes.find(needsAttention) ?? changes.find((c) => c.at);
   const launch = flags.value.get(env)?.get(flag)?.servesFrom;
   // The status label beside the mark already has the day of a launch.
   const repeatsStatus = launch && change?.at && !needsAttention(change) && formatLocalDay(launch) === formatLocalDay(change.at);
@@ -89,7 +89,7 @@ export function PlannedMark({ env, flag }: { env: string; flag: string }) {
       title={`${change.what.replaceAll("`", "")}. ${outlook(change)}.`}
     >
       <Icon name={needsAttention(change) ? "warn" : "clock"} />
-      {change.at ? formatLocalDay(change.at) : "Recurring"}
+      {change.heldBy ? "held" : change.at ? formatLocalDay(change.at) : "Recurring"}
       <span class="hide">: planned change. {outlook(change)}.</span>
     </span>
   ) : null;

@@ -111,6 +111,7 @@ const activities: Record<string, string> = {
   "reset-approvals": "reset its approvals",
   hold: "held it",
   remind: "reported that it is still held",
+  "not-ready": "reported that it is not ready",
   block: "blocked it",
   weaken: "found it weakened",
 };

@@ -100,6 +100,6 @@ export function rolloutStatus(r: RolloutJson): string {
     rolled_back: "Rolled back",
     superseded: "Superseded",
   };
-  const waiting = awaitsApproval(r) && !isResumable(r) ? "Awaiting approval" : "Paused";
+  const waiting = r.hold ? "Held" : awaitsApproval(r) && !isResumable(r) ? "Awaiting approval" : "Paused";
   return ended[r.phase ?? ""] ?? `${r.phase === "paused" ? waiting : "Running"} ${where}`;
 }

@@ -71,7 +71,7 @@ export function tryMetric(
   );
   const request = { environment, plan, enable, supersede: true, write: { dryRun: true } };
   const thaw = thawOf(environment, target.flag);
-  const startAt = Number.isFinite(thaw) && thaw > Date.now() ? new Date(thaw + 60_000).toISOString() : undefined; // a freeze rejects an earlier start
+  const startAt = thaw > Date.now() ? new Date(Date.now() + 3_600_000).toISOString() : undefined; // a freeze rejects an immediate start
   return writeAt(startAt, "RolloutService/Start", request, { title: "Validation", always: asRequest });
 }
 

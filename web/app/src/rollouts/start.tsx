@@ -14,7 +14,7 @@ import { withTitle } from "../flags/draft";
 import { counted } from "../shared/format";
 import { freezesOf, thawOf } from "../shared/freezes";
 import { useLoaded } from "../server/loaded";
-import { toLocalInput, formatInstant, fromLocalInput } from "../shared/local-time";
+import { toLocalInput, fromLocalInput } from "../shared/local-time";
 import { ActionButton } from "../parts/act";
 import { Estimate } from "./estimate";
 import { Fact, Variant } from "../parts/basics";
@@ -211,15 +211,6 @@ const selection = (template: TemplateJson) => ({
   args: analysisOf(planFormOf(template).base.plan).args ?? {},
 });
 
-/** describeFreeze explains why a start is blocked. thaw is the end of the last freeze, or Infinity. */
-function describeFreeze(thaw: number, later: string | undefined): string {
-  if (!Number.isFinite(thaw)) {
-    return "No rollout can be started or planned during a freeze that has no end.";
-  }
-  const remedy = later === undefined ? "Select “Later”." : `Choose a time after ${formatInstant(new Date(thaw).toISOString())}.`;
-  return `No rollout starts during a freeze. ${remedy}`;
-}
-
 /** inputOf returns the state of the form for the rollout of a change request. */
 function inputOf(change: ChangeJson): Input {
   const { after, steps } = proposedRollout(change)?.item ?? {};
@@ -350,7 +341,7 @@ function StartForm({ state, catalog, change, live }: StartFormProps) {
       `The template ${chosen.template.key} was changed or deleted after you chose it. Choose the steps again.`,
     chosen ? "" : planError(form) || passedStep?.text,
     running && !supersede && "Another rollout controls this audience. Supersede it, or abort it first.",
-    (start ?? Infinity) < thaw && describeFreeze(thaw, later),
+    later === undefined && thaw > Date.now() && "No rollout starts during a freeze. Select “Later”.",
     applications.pending && checking,
   ];
   const finishedPlan = async () => planOf(await createOutcomeMetrics(env, custom));

@@ -403,7 +403,7 @@ func commandMatrix() map[string]commandRow {
 			}
 		}},
 
-		"schedule.put": {prepare: after(putSchedule), policy: isEdit, frozen: frozen, audit: "schedule.put", webhook: "schedule.changed"},
+		"schedule.put": {prepare: after(putSchedule), policy: isEdit, audit: "schedule.put", webhook: "schedule.changed"},
 		"schedule.drop": {
 			prepare: schedule(func(_ *matrixFixture, id string) fsm.Command { return fsm.DropSchedule{Scope: env, Flag: "f", ID: id} }),
 			policy:  isEdit, audit: "schedule.drop", webhook: "schedule.dropped",

@@ -19,6 +19,18 @@ func withUnmanagedKeys[T any](h itemHistory, definition *T) *T {
 	return enddate.Definition[T](unmanaged.WithKeysFrom(it, decodeDatedItem(h.kind, h.current)))
 }
 
+// leaveOutLostKeys leaves out an item whose files remove the annotation in an apply that overwrites drift. The stored keys would become
+// drift and be removed at once, although no file has them.
+func (m *filesMerger) leaveOutLostKeys(h itemHistory, files enddate.Item) {
+	if m.Keeps() || unmanaged.Is(files) || !hasUnmanagedKeys(h.kind, h.current) {
+		return
+	}
+	if len(files.Unlisted(decodeDatedItem(h.kind, h.current).AllKeys())) > 0 {
+		m.leftOut[h.node] = "overwriting drift would remove its unmanaged keys; keep the annotation " + unmanaged.Annotation +
+			", list those keys, or first remove them with a command"
+	}
+}
+
 // CheckUnmanagedKeys is [unmanaged.Check] for the declared definition.
 func (edit DeclaredEdit) CheckUnmanagedKeys() evaluator.Problems {
 	return unmanaged.Check(decodeDatedItem(edit.Kind, edit.Definition))

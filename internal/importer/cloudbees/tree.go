@@ -145,3 +145,11 @@ func Archived(name string) bool {
 	dirs := strings.Split(path.Dir(name), "/")
 	return slices.Contains(dirs[max(slices.Index(dirs, experimentsFolder), 0):], archivedFolder)
 }
+
+// HasTree reports whether a folder has any of the folders of a tree in the older format.
+func HasTree(tree fs.FS) bool {
+	return slices.ContainsFunc([]string{experimentsFolder, groupsFolder, archivedFolder}, func(name string) bool {
+		_, err := fs.Stat(tree, name)
+		return err == nil
+	})
+}

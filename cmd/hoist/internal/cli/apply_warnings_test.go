@@ -48,8 +48,9 @@ func TestApplyWarnings_ConcernOnlyTheCommit(t *testing.T) {
 
 	mustRun(t, "flag", "target", "reports", "on", "acme", "--until", "14d")
 	require.Regexp(t, `^warning: drift is kept in 1 item: flag reports;.*\n$`, commitReports(t, "", beta), "unchanged files")
-	require.NotContains(t, commitReports(t, proPlanOn, beta), "warning", "a kept target")
-	require.NotContains(t, commitReports(t, "", beta), "warning", "the commit removes its own rule")
+	const keptTarget = `^[^:]*warning: flag reports was changed by .* in the target "acme".*\n$`
+	require.Regexp(t, keptTarget, commitReports(t, proPlanOn, beta))
+	require.Regexp(t, keptTarget, commitReports(t, "", beta), "the commit removes its own rule")
 
 	mustRun(t, "flag", "disable", "reports", "--comment", "double charges")
 	require.Contains(t, commitReports(t, proPlanOn, beta), `("double charges"); this is kept`)

@@ -18,7 +18,7 @@ func TestExport_NewFlagDoesNotOverwriteAnotherFlagsFile(t *testing.T) {
 	mustRun(t, "apply", "-f", other, "--format", "cloudbees")
 
 	for range 2 { // the second export finds the files of the first
-		require.Contains(t, mustRun(t, "export", "-f", tree, "--format", "cloudbees"), "2 files written, 0 deleted")
+		require.Contains(t, mustRun(t, "export", "-f", tree, "--format", "cloudbees", "--force"), "2 files written, 0 deleted")
 		mustRun(t, "diff", "-f", tree, "--format", "cloudbees", "--prune")
 	}
 }

@@ -93,6 +93,9 @@ func invalidFilesError(l *flagfiles.Loaded, path, commandName string, allowExter
 	if !allowExternal && slices.ContainsFunc(l.Findings, isMissingReference) {
 		try = "correct the keys; if they are defined elsewhere, run " + commandName + " with --allow-external"
 	}
+	if folder := l.FolderOfDuplicate(); folder != "" {
+		try = "if each folder is an environment, name one at a time: " + commandName + " " + folder
+	}
 	return failure.New(try, "%s in %s", english.Plural(l.Findings.Errors(), "error", ""), path)
 }
 

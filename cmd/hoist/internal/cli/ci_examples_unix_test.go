@@ -16,27 +16,48 @@ import (
 	"github.com/hoistflags/hoist/internal/testsupport/issuertest"
 )
 
-// startCIExample starts a server with the bindings of an example. It changes only the addresses of the issuer and the server.
-func startCIExample(t *testing.T, platform string) *ciRunner {
-	read := func(name string) string {
-		data, err := os.ReadFile(filepath.Join("../../../../examples", platform, name))
-		require.NoError(t, err)
-		return string(data)
-	}
+// ciPlatforms has the runner of each example.
+var ciPlatforms = map[string]func(*ciRunner, ciEvent) ciResult{"github": (*ciRunner).runGitHub, "gitlab": (*ciRunner).runGitLab}
+
+func readFile(t *testing.T, path ...string) string {
+	data, err := os.ReadFile(filepath.Join(path...))
+	require.NoError(t, err)
+	return string(data)
+}
+
+// bindingsIn returns the workloads_file of an example, with the address of the runner's issuer.
+func (r *ciRunner) bindingsIn(folder string) string {
+	return strings.NewReplacer("platform: github", "platform: github\n    issuer: "+r.issuer.URL, "https://gitlab.com", r.issuer.URL).
+		Replace(readFile(r.t, folder, "workloads.yaml"))
+}
+
+// usePipelineIn loads the pipeline of an example, with the address of the servers.
+func (r *ciRunner) usePipelineIn(folder, address string) {
+	hoisttest.WaitFor(r.t, "the bindings", func() bool { return strings.Contains(mustRun(r.t, "token", "list"), "workload:") })
+	hoisttest.Setenv(r.t, "HOIST_ENV", "production")
+	r.pipeline = strings.Replace(readFile(r.t, folder, "flags.yml"), "HOIST_ADDR: "+issuertest.Audience, "HOIST_ADDR: "+address, 1)
+	require.Contains(r.t, r.pipeline, address)
+}
+
+// startWorkloadServer starts a server with a workloads_file, and uses its bootstrap token.
+func startWorkloadServer(t *testing.T, bindings string) (url string) {
 	isolateConfig(t)
-	r := newCIRunner(t)
-	bindings := strings.NewReplacer("platform: github", "platform: github\n    issuer: "+r.issuer.URL, "https://gitlab.com", r.issuer.URL).
-		Replace(read("workloads.yaml"))
-	url, _ := hoisttest.StartServer(t, "--workloads-file", writeTempFile(t, "workloads.yaml", bindings))
+	url, _ = hoisttest.StartServer(t, "--workloads-file", writeTempFile(t, "workloads.yaml", bindings))
 	hoisttest.WaitFor(t, "the first token", func() bool {
 		got := runHoist(t, "token", "bootstrap")
 		useToken(t, strings.TrimSpace(got.Stdout))
 		return got.Code == 0
 	})
-	hoisttest.WaitFor(t, "the bindings", func() bool { return strings.Contains(mustRun(t, "token", "list"), "workload:") })
-	hoisttest.Setenv(t, "HOIST_ENV", "production")
-	r.pipeline = strings.Replace(read("flags.yml"), "HOIST_ADDR: "+issuertest.Audience, "HOIST_ADDR: "+url, 1)
-	require.Contains(t, r.pipeline, url)
+	return url
+}
+
+// startReleasedPipeline starts a server for a pipeline that was copied from the previous release, after the upgrade step of the changelog.
+func startReleasedPipeline(t *testing.T, platform string) *ciRunner {
+	r, folder := newCIRunner(t), filepath.Join("testdata/pipelines-a90cfae", platform)
+	bindings := strings.Replace(r.bindingsIn(folder), "    bindings:", "    logins: {ann: ann@example.com}\n    bindings:", 1)
+	r.usePipelineIn(folder, startWorkloadServer(t, bindings))
+	r.isReleased = true
+	createToken(t, "ann@example.com", "approver")
 	return r
 }
 
@@ -51,13 +72,11 @@ func (r *ciRunner) commitFlag(branch, key, variant string) ciEvent {
 	return ciEvent{kind: "push", branch: branch, commit: r.git(r.origin, "rev-parse", "HEAD")}
 }
 
-func TestCIExamples_FollowMainBranch_Long(t *testing.T) {
-	for platform, runPipeline := range map[string]func(*ciRunner, ciEvent) ciResult{
-		"github": (*ciRunner).runGitHub, "gitlab": (*ciRunner).runGitLab,
-	} {
+func TestCIExamples_ReleasedPipelinesFollowMainBranch_Long(t *testing.T) {
+	for platform, runPipeline := range ciPlatforms {
 		t.Run(platform, func(t *testing.T) {
 			t.Parallel()
-			r := startCIExample(t, platform)
+			r := startReleasedPipeline(t, platform)
 			run := func(e ciEvent, code int) ciResult {
 				t.Helper()
 				result := runPipeline(r, e)

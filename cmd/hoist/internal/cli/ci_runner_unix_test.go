@@ -13,6 +13,7 @@ import (
 	"path/filepath"
 	"regexp"
 	"slices"
+	"strconv"
 	"strings"
 	"testing"
 
@@ -37,10 +38,13 @@ type ciResult struct {
 	code  int
 	log   string
 	group string // runs with the same group never overlap; empty if there is none
+
+	mayPush bool // the job may write to the repository; only known for GitHub
 }
 
 // ciRunner runs the pipelines of examples/github and examples/gitlab. It implements the keywords that they use, and rejects all others.
-// The shell and git are real. "go install" links the test binary, and "gh" prints the comment or the new pull request.
+// The shell and git are real. "go install" links the test binary, and "gh" prints the comment or the new pull request,
+// and reports that bob has approved pull request 7. In every event, ann is the user.
 type ciRunner struct {
 	t        *testing.T
 	issuer   *issuertest.Issuer
@@ -48,6 +52,8 @@ type ciRunner struct {
 	origin   string // the repository
 	tools    string // the folder of go and gh
 	caches   string // has one folder per cache key
+
+	isReleased bool // the pipeline was copied from an earlier release
 }
 
 func newCIRunner(t *testing.T) *ciRunner {
@@ -57,6 +63,7 @@ func newCIRunner(t *testing.T) *ciRunner {
 	for name, script := range map[string]string{
 		"go": `echo "go $*" && mkdir -p "$GOBIN" && ln -s '` + self + `' "$GOBIN/hoist"`,
 		"gh": `test -n "$GH_TOKEN" && case $2 in list) cat "$0.open" 2> /dev/null || true ;; create) echo "gh $*" | tee "$0.open" ;;
+			repos/*) echo 7 ;; view) echo bob ;;
 			*) echo "gh $1 $2 $3" && cat "$5" ;; esac`,
 	} {
 		require.NoError(t, os.WriteFile(filepath.Join(r.tools, name), []byte("#!/bin/sh\n"+script+"\n"), 0o700))
@@ -149,15 +156,19 @@ type gitHubWorkflow struct {
 	On          map[string]any
 	Env         map[string]string
 	Concurrency struct{ Group string }
-	Jobs        map[string]struct {
-		RunsOn      string `yaml:"runs-on"`
-		Timeout     int    `yaml:"timeout-minutes"`
-		Defaults    any
-		Permissions map[string]string
-		Steps       []struct {
-			ID, Name, If, Uses, Run string
-			With, Env               map[string]string
-		}
+	Defaults    any
+	Jobs        map[string]gitHubJob
+}
+
+type gitHubJob struct {
+	If          string
+	RunsOn      string `yaml:"runs-on"`
+	Timeout     int    `yaml:"timeout-minutes"`
+	Defaults    any
+	Permissions map[string]string
+	Steps       []struct {
+		ID, Name, If, Uses, Run string
+		With, Env               map[string]string
 	}
 }
 
@@ -186,13 +197,19 @@ func (r *ciRunner) runGitHub(e ciEvent) (result ciResult) {
 	result.group = expand(workflow.Concurrency.Group)
 	tokens := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, request *http.Request) {
 		token := r.issuer.Token(issuertest.GitHub(),
-			issuertest.Claims{"aud": request.FormValue("audience"), "ref": ref, "event_name": event})
+			issuertest.Claims{"aud": request.FormValue("audience"), "ref": ref, "event_name": event, "sha": e.commit,
+				"ref_type": "branch", "ref_protected": strconv.FormatBool(ref == "refs/heads/main"),
+				"workflow_ref": "acme/shop/.github/workflows/flags.yml@" + ref})
 		assert.NoError(r.t, json.NewEncoder(w).Encode(map[string]string{"value": token}))
 	}))
 	defer tokens.Close()
 
-	require.Len(r.t, workflow.Jobs, 1)
-	job, dir, variables := workflow.Jobs["flags"], r.t.TempDir(), r.newJobVariables()
+	selected := slices.DeleteFunc(slices.Collect(maps.Values(workflow.Jobs)), func(job gitHubJob) bool {
+		return !r.conditionHolds(job.If, context)
+	})
+	require.Len(r.t, selected, 1)
+	job, dir, variables := selected[0], r.t.TempDir(), r.newJobVariables()
+	result.mayPush = job.Permissions["contents"] == "write"
 	maps.Copy(variables, workflow.Env)
 	variables["RUNNER_TEMP"], variables["GITHUB_PATH"] = r.t.TempDir(), writeTempFile(r.t, "path", "")
 	if job.Permissions["id-token"] == "write" && !e.fork {
@@ -228,8 +245,11 @@ func (r *ciRunner) runGitHub(e ciEvent) (result ciResult) {
 	return result
 }
 
-// requireGoVersion checks that a pipeline installs the Go release that go.mod names.
+// requireGoVersion checks that a current pipeline installs the Go release that go.mod names.
 func (r *ciRunner) requireGoVersion(version string) {
+	if r.isReleased {
+		return
+	}
 	module, err := os.ReadFile("../../../../go.mod")
 	require.NoError(r.t, err)
 	require.Contains(r.t, string(module), "\ngo "+version+".")
@@ -278,7 +298,8 @@ func (r *ciRunner) runGitLab(e ciEvent) (result ciResult) {
 	for name, token := range base.IDTokens {
 		variables[name] = r.issuer.Token(issuertest.GitLab(), issuertest.Claims{
 			"aud": token.Aud, "project_id": project, "pipeline_source": variables["CI_PIPELINE_SOURCE"],
-			"ref": e.branch, "ref_type": "branch", "ref_protected": map[bool]string{true: "true", false: "false"}[e.branch == "main"],
+			"ref": e.branch, "ref_type": "branch", "ref_protected": strconv.FormatBool(e.branch == "main"),
+			"sha": e.commit, "user_login": "ann",
 		})
 	}
 	r.checkOut(dir, e.commit)

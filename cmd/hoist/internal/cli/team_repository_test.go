@@ -39,17 +39,20 @@ func TestManual_PipelineWorksInTeamRepository_Long(t *testing.T) {
 	require.NoError(t, err)
 	require.NoError(t, yaml.Unmarshal(example, &workflow))
 	steps := map[string]string{}
-	for _, step := range workflow.Jobs["flags"].Steps {
-		steps[step.Name] = step.Run
+	for _, job := range workflow.Jobs {
+		for _, step := range job.Steps {
+			steps[step.Name] = step.Run
+		}
 	}
 	self, err := os.Executable()
 	require.NoError(t, err)
 	bin, repository := t.TempDir(), t.TempDir()
 	require.NoError(t, os.WriteFile(filepath.Join(bin, "hoist"), []byte("#!/bin/sh\nBE_HOIST=1 exec '"+self+"' \"$@\"\n"), 0o700))
-	require.NoError(t, os.WriteFile(filepath.Join(bin, "gh"), []byte("#!/bin/sh\ncat comment.md\n"), 0o700))
+	require.NoError(t, os.WriteFile(filepath.Join(bin, "gh"), []byte("#!/bin/sh\n[ $2 = comment ] && cat comment.md\n"), 0o700))
 	require.NoError(t, os.WriteFile(filepath.Join(bin, "git"), []byte("#!/bin/sh\necho 42\n"), 0o700))
 	hoisttest.Setenv(t, "RUNNER_TEMP", repository)
-	const review, apply, drift = "Comment with the differences", "Request the changes", "Propose the drift"
+	hoisttest.Setenv(t, "ENVIRONMENTS", "production")
+	const review, apply, drift = "Comment with the differences", "Apply the files", "Propose the drift"
 	runJob := func(name string, want int) string {
 		t.Helper()
 		require.Contains(t, steps[name], "hoist ")
@@ -67,12 +70,12 @@ func TestManual_PipelineWorksInTeamRepository_Long(t *testing.T) {
 	mustRun(t, "apply", writeTempFile(t, "payments.yaml", teamManifest), "-e", "production")
 	useToken(t, strings.TrimSpace(mustRun(t, strings.Fields(manualCodeBlock(t, "operations/teams.md", "A team's own repository"))[1:]...)))
 
-	require.NoError(t, writeFileInDir(repository, "flags/search.yaml", strings.Replace(dependentFlag, "[vip]", "[vpi]", 1)))
+	require.NoError(t, writeFileInDir(repository, "flags/production/search.yaml", strings.Replace(dependentFlag, "[vip]", "[vpi]", 1)))
 	require.Contains(t, runJob(apply, failure.ExitFailed), `segment "vpi" does not exist`)
-	require.NoError(t, writeFileInDir(repository, "flags/search.yaml", strings.Replace(dependentFlag, `["on"]`, `["yes"]`, 1)))
+	require.NoError(t, writeFileInDir(repository, "flags/production/search.yaml", strings.Replace(dependentFlag, `["on"]`, `["yes"]`, 1)))
 	require.Contains(t, runJob(apply, failure.ExitFailed), `has no variant "yes"`)
 
-	require.NoError(t, writeFileInDir(repository, "flags/search.yaml", dependentFlag))
+	require.NoError(t, writeFileInDir(repository, "flags/production/search.yaml", dependentFlag))
 	require.Contains(t, runJob(review, 0), "rank")
 	id := changeIDPattern.FindStringSubmatch(runJob(apply, 0))[1]
 	mustRun(t, "change", "approve", id, "--token", admin)
@@ -83,7 +86,7 @@ func TestManual_PipelineWorksInTeamRepository_Long(t *testing.T) {
 	runJob(drift, 0)
 	runJob(review, 0)
 	mustRun(t, "flag", "disable", "rank", "-e", "production")
-	require.Contains(t, runJob(drift, 0), "flags/search.yaml")
+	require.Contains(t, runJob(drift, 0), "flags/production/search.yaml")
 }
 
 func TestValidate_AllowsExternalReferences(t *testing.T) {

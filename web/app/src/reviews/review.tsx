@@ -249,6 +249,7 @@ function ReviewDetails({ change, promotion, reload }: { change: ChangeJson; prom
             {actorName(change.author)} {verb} {listNames(keys) || "items"} {direction} {change.environment}.{" "}
             {change.revertedPromotionId && <a href={screen({ review: change.revertedPromotionId })}>View the promotion</a>}
           </p>
+          {Boolean(change.triggeredBy?.length) && <p>Its pipeline was triggered by {change.triggeredBy?.join(", ")}.</p>}
           {change.notes && change.notes !== change.title && <p class="review-notes">{change.notes}</p>}
         </div>
         <StatusBadge change={change} />

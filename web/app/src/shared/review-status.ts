@@ -171,5 +171,6 @@ export function promotionAsChange(p: PromotionJson): ChangeJson {
     reviewPermission: p.reviewPermission,
     environment: p.targetEnvironment,
     author: p.createdBy,
+    triggeredBy: p.triggeredBy,
   };
 }

@@ -141,6 +141,9 @@ func kindAndRole(t *hoistv1.Token) string {
 	if t.GetRole() != "" {
 		text += ", " + t.GetRole()
 	}
+	if t.GetReviewed() {
+		text += ", reviewed"
+	}
 	if len(t.GetScope()) > 0 {
 		text += ", scope " + strings.Join(t.GetScope(), " ")
 	}

@@ -36,6 +36,8 @@ func supersedeRequests(ctx context.Context, a *command.App, n *remote.Node, w *c
 	reason := "the environment already matches the files"
 	if id := applied.GetReceipt().GetChangeId(); id != "" {
 		reason = "superseded by change request " + id
+	} else if len(applied.GetChanges()) > 0 { // a reviewed binding has written directly
+		reason = fmt.Sprintf("superseded by the apply at revision %d", applied.GetReceipt().GetRevision())
 	}
 	var failed error
 	for _, id := range superseded {

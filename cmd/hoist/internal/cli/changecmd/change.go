@@ -258,6 +258,7 @@ func showChangeRequest(a *command.App, c *hoistv1.Change) {
 	a.Print("%s  %s  %s\n", c.GetStatus(), c.GetEnvironment(), c.GetTitle())
 	a.Print("opened by %s at %s, based on revision %d\n", output.ActorName(c.GetAuthor()),
 		output.Time(c.GetCreatedAt()), c.GetBaseRevision())
+	showTriggeringUsers(a, c.GetTriggeredBy())
 	showNotes(a, c.GetNotes())
 	for _, line := range commentLines("comment by ", c.GetEvents()) {
 		a.Print("%s\n", line)

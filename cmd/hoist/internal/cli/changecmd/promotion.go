@@ -367,6 +367,7 @@ func showPromotion(a *command.App, p *hoistv1.Promotion) {
 		stale = "  (stale: its source or target has changed since the validation; validate again)"
 	}
 	a.Print("%s  %s -> %s  %s%s\n", p.GetStatus(), p.GetSourceEnvironment(), p.GetTargetEnvironment(), p.GetPromotionType(), stale)
+	showTriggeringUsers(a, p.GetTriggeredBy())
 	showNotes(a, p.GetNotes())
 	showReviewers(a, p.GetReviewers())
 	showApprovals(a, p.GetApprovals(), p.GetRequiredApprovals())

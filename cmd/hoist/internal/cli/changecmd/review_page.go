@@ -27,6 +27,7 @@ type reviewMessage interface {
 	GetApprovals() []*hoistv1.ChangeApproval
 	GetRequiredApprovals() int32
 	GetMissingTeams() []string
+	GetTriggeredBy() []string
 	GetEvents() []*hoistv1.ChangeEvent
 	GetGuard() *hoistv1.ChangeGuard
 }
@@ -97,6 +98,7 @@ func (r reviewSubject) addReview(p *output.Page, a *command.App, now time.Time) 
 		p.Field("Guard", g.GetDuration())
 	}
 	p.Field("Opened", opened)
+	p.Field("Triggered", triggeredText(m.GetTriggeredBy()))
 	p.Field("History", events...)
 }
 
@@ -172,5 +174,19 @@ func addImpact(p *output.Page, preview *hoistv1.PreviewResponse) {
 	if len(r.rows) > 0 {
 		p.Gap()
 		p.Table(strings.Fields(strings.ToUpper(strings.Join(impactHeader, " "))), r.rows)
+	}
+}
+
+// triggeredText names the users who triggered the pipelines that wrote a request. It returns "" if there are none.
+func triggeredText(logins []string) string {
+	if len(logins) == 0 {
+		return ""
+	}
+	return "by " + strings.Join(logins, ", ")
+}
+
+func showTriggeringUsers(a *command.App, logins []string) {
+	if len(logins) > 0 {
+		a.Print("its pipeline was triggered %s\n", triggeredText(logins))
 	}
 }

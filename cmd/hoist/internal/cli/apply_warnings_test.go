@@ -48,7 +48,7 @@ func TestApplyWarnings_ConcernOnlyTheCommit(t *testing.T) {
 
 	mustRun(t, "flag", "target", "reports", "on", "acme", "--until", "14d")
 	require.Regexp(t, `^warning: drift is kept in 1 item: flag reports;.*\n$`, commitReports(t, "", beta), "unchanged files")
-	const keptTarget = `^[^:]*warning: flag reports was changed by .* in the target "acme".*\n$`
+	const keptTarget = `\nwarning: flag reports was changed by .* in the target "acme".*\n$`
 	require.Regexp(t, keptTarget, commitReports(t, proPlanOn, beta))
 	require.Regexp(t, keptTarget, commitReports(t, "", beta), "the commit removes its own rule")
 

@@ -185,7 +185,7 @@ test("draft: a date schedules it, and the unkill dialog says which planned chang
   await page.getByRole("region", { name: "Timeline" }).getByText("Held", { exact: true }).nth(1).waitFor();
 
   await page.goto(`${hoist.url}/ui/?env=dev`);
-  await page.getByRole("row", { name: /trial.*5 January 2040.*Held, because/ }).waitFor();
+  await page.getByRole("row", { name: /trial.*held.*Held, because/ }).waitFor();
   await page.goto(`${hoist.url}/ui/?env=dev&at=reviews`);
   await page.getByRole("table", { name: "Waiting for you" }).getByText("Schedule of trial").waitFor();
 

@@ -60,8 +60,8 @@ func receiptOptions(w *checkedWrite, receipt *hoistv1.Receipt) effect.Options {
 
 // receiptEffect returns the effect of a write that changed flags, segments or routes, or of the change request that it leaves pending.
 func receiptEffect(caller auth.Caller, w *checkedWrite, receipt *hoistv1.Receipt) *hoistv1.Effect {
-	if receipt.GetReplayed() {
-		return nil // it is not stored, and the histories may have moved on
+	if receipt.GetReplayed() && !w.IsUrgent {
+		return nil // it is not stored, and only the effect of a stop is worth reading from the histories
 	}
 	t, state := w.Target, w.After
 	env, ok := state.Environment(t.Tenant, t.Environment)

@@ -4,10 +4,12 @@ import (
 	"context"
 	"errors"
 	"slices"
+	"strings"
 
 	"github.com/hoistflags/hoist/evaluator"
 	"github.com/hoistflags/hoist/fsm"
 	"github.com/hoistflags/hoist/fsm/model"
+	"github.com/hoistflags/hoist/fsm/replay/itemnode"
 	hoistv1 "github.com/hoistflags/hoist/transport/api/hoist/v1"
 	"github.com/hoistflags/hoist/transport/auth"
 	"github.com/hoistflags/hoist/transport/internal/warnings"
@@ -133,15 +135,32 @@ func (items Items) writeSelection(ctx context.Context, req Request, scope model.
 			alreadyKilled, err := selectKeys(env, flags.Tag, true)
 			return batchOf(alreadyKilled), err
 		})
+		builder.selectsFlags = true
 	}
 	out.Receipt, err = items.writeStopEnd(ctx, req, scope, builder)
 	if err != nil {
 		return nil, err
 	}
-	if out.GetReceipt().GetReplayed() {
-		out.Keys = nil // they were selected from the current state, not from that of the first attempt
+	if out.GetReceipt().GetReplayed() && builder.selectsFlags { // the current state would select other flags than the first attempt did
+		out.Keys = keysSwitchedAt(items.store.State(), scope, out.GetReceipt().GetRevision())
 	}
 	return out, nil
+}
+
+// keysSwitchedAt returns the flags that the write of a revision has killed or unkilled, as far as their histories reach.
+func keysSwitchedAt(state *fsm.State, scope model.Scope, revision uint64) (keys []string) {
+	env, exists := state.Environment(scope.Tenant, scope.Environment)
+	if !exists {
+		return nil
+	}
+	write := env.EffectAt(revision)
+	for _, node := range write.WrittenNodes() {
+		key, isFlag := strings.CutPrefix(node, itemnode.FlagPrefix)
+		if isFlag && model.Killed(write.Before.Flag(key).Overrides) != model.Killed(write.After.Flag(key).Overrides) {
+			keys = append(keys, key)
+		}
+	}
+	return keys
 }
 
 // selectKeys returns the keys of all flags, or of those with the tag. It omits archived flags, configs without a rollout, and flags

@@ -56,7 +56,7 @@ func TestKill_SelectsFlags(t *testing.T) {
 
 			out, err = f.Items.Kill(t.Context(), f.request(f.admin, &writeOptions{RequestId: "kill"}), dev, tc.flags, "incident")
 			require.NoError(t, err)
-			require.Empty(t, out.GetKeys(), "a retry lists no keys")
+			require.Equal(t, listed, out.GetKeys(), "a retry lists the same keys")
 
 			out, err = f.Items.Unkill(t.Context(), f.request(f.admin), dev, tc.flags)
 			require.NoError(t, err)

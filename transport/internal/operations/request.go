@@ -88,6 +88,9 @@ func fingerprintWith(last []byte, texts ...string) []byte {
 type commandBuilder struct {
 	build      func(*fsm.State) (fsm.Command, error)
 	readsState bool
+	// selectsFlags is set if build reads the state only to select the flags of a kill or an unkill. The rest of its command is then the same
+	// for a replay.
+	selectsFlags bool
 
 	// flagRevision, if not nil, receives from build the revision of the flag that its PutFlag copies. A direct write then expects that
 	// revision, so that it cannot overwrite a concurrent edit.

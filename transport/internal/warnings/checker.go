@@ -65,7 +65,10 @@ var warningChecks = []warningCheck{
 // earlier state.
 func (checker *Checker) Check(ctx context.Context, w *Write) problem.List {
 	warnings := append(checker.deliveryWarnings(w), emergencyWarnings(w)...)
-	if w.Receipt.GetReplayed() {
+	switch isReplay := w.Receipt.GetReplayed(); {
+	case isReplay && w.IsUrgent: // each hold records the revision of its stop
+		return append(warnings, checker.heldWarnings(ctx, w)...)
+	case isReplay:
 		return warnings
 	}
 	for _, check := range warningChecks {

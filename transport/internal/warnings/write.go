@@ -118,6 +118,7 @@ func (w *Write) SetCommand(state *fsm.State, cmd fsm.Command) {
 func (w *Write) SetReplayedCommand(cmd fsm.Command) {
 	level := priority.Of(w.After, cmd)
 	w.Target, w.priority = fsm.TargetOf(cmd), func() priority.Level { return level }
+	w.IsUrgent, w.changesOnlyItems = level == priority.Urgent, changesOnlyItems(cmd)
 }
 
 // How long the response to a committed write waits for its effect or for a check, and the response to a kill.

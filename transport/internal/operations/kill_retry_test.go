@@ -1,0 +1,74 @@
+package operations_test
+
+import (
+	"context"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/hoistflags/hoist/fsm"
+	hoistv1 "github.com/hoistflags/hoist/transport/api/hoist/v1"
+	"github.com/hoistflags/hoist/transport/internal/operations"
+	"github.com/hoistflags/hoist/transport/source"
+)
+
+func TestKill_EveryCopyReportsWhatWasKilledAndHeld(t *testing.T) {
+	t.Parallel()
+	for name, flags := range map[string]operations.Selection{"key": {Key: "pay"}, "keys": {Keys: []string{"pay"}}, "all": {All: true}} {
+		t.Run(name, func(t *testing.T) {
+			f := newFixture(t)
+			f.putFlags(dev, flagServing(t, "pay", "off"), flagServing(t, "search", "on"))
+			f.apply(fsm.Kill{Scope: dev, Key: "search"})
+			_, err := f.Schedules.Create(t.Context(), f.request(f.admin), dev, &operations.ScheduleRequest{
+				Flag: "pay", Action: "SET_PERCENTAGE", Percentage: new(80.0), Start: time.Now().Add(time.Hour).Format(time.RFC3339)})
+			require.NoError(t, err)
+			kill := func() *hoistv1.FlagReceipt {
+				out, err := f.Items.Kill(t.Context(), f.request(f.admin, &writeOptions{RequestId: "kill"}), dev, flags, "incident")
+				require.NoError(t, err)
+				return out
+			}
+			first, second := kill(), kill()
+			require.True(t, second.GetReceipt().GetReplayed())
+			require.Equal(t, first.GetKeys(), second.GetKeys())
+			require.NotEmpty(t, second.GetReceipt().GetEffect().GetSummary())
+			require.Equal(t, first.GetReceipt().GetEffect().GetSummary(), second.GetReceipt().GetEffect().GetSummary())
+			requireLines(t, 1, second.GetReceipt().GetWarnings(), "is held")
+		})
+	}
+}
+
+// abandonedNode disconnects the caller of each write while the write waits for a leader.
+type abandonedNode struct {
+	source.Node
+	disconnect context.CancelFunc
+}
+
+func (n *abandonedNode) Propose(ctx context.Context, p *fsm.Proposal) (fsm.Receipt, error) {
+	if n.disconnect != nil {
+		n.disconnect()
+	}
+	if err := ctx.Err(); err != nil {
+		return fsm.Receipt{}, err
+	}
+	return n.Node.Propose(ctx, p)
+}
+
+func TestWrite_OnlyAStopOutlastsItsCaller(t *testing.T) {
+	t.Parallel()
+	node := &abandonedNode{}
+	f := newFixture(t, func(cfg *operations.Config) { node.Node, cfg.Node = cfg.Node, node })
+	f.putFlags(dev, flagServing(t, "pay", "on"))
+	connection := func() (ctx context.Context) {
+		ctx, node.disconnect = context.WithCancel(t.Context())
+		return ctx
+	}
+
+	_, err := f.Items.Kill(connection(), f.request(f.admin), dev, operations.Selection{Key: "pay"}, "incident")
+	require.NoError(t, err)
+	require.False(t, f.servesOn(dev, "pay", "user"))
+
+	_, err = f.Items.Unkill(connection(), f.request(f.admin), dev, operations.Selection{Key: "pay"})
+	require.ErrorIs(t, err, context.Canceled)
+	require.False(t, f.servesOn(dev, "pay", "user"))
+}

@@ -11,12 +11,11 @@ import (
 	"github.com/hoistflags/hoist/cmd/hoist/internal/failure"
 	"github.com/hoistflags/hoist/cmd/hoist/internal/output"
 	"github.com/hoistflags/hoist/fsm/model"
-	"github.com/hoistflags/hoist/transport/client"
+	hoistv1 "github.com/hoistflags/hoist/transport/api/hoist/v1"
 )
 
 // nextCommand returns the command line that continues after the server has rejected c, or "" if the rejection has no single one.
-func nextCommand(a *command.App, c *cobra.Command, args []string, err error) string {
-	info := client.Info(err)
+func nextCommand(a *command.App, c *cobra.Command, args []string, info *hoistv1.ErrorInfo, isEmergencyAllowed bool) string {
 	kind, detail := model.Kind(info.GetCode()), info.GetDetail()
 	change := c.Flags().Lookup("change")
 	isAboutPromotion := c.HasParent() && c.Parent().Name() == "promotion" && c.Flags().NArg() == 1
@@ -32,7 +31,7 @@ func nextCommand(a *command.App, c *cobra.Command, args []string, err error) str
 		return failure.Step(line+a.Target.Options, detail.GetRemedy())
 	case info.GetHint() != "":
 	case kind == model.KindProtected && change != nil && !change.Changed && c.Flags().ArgsLenAtDash() < 0:
-		return protectedCommands(a, c, args, errors.Is(err, command.ErrEmergencyAllowed))
+		return protectedCommands(a, c, args, isEmergencyAllowed)
 	case kind == model.KindStale && isAboutPromotion:
 		return "hoist promotion validate " + output.ShellWord(c.Flags().Arg(0)) + a.Target.Options
 	case kind == model.KindDrift && isAboutPromotion:
@@ -40,6 +39,9 @@ func nextCommand(a *command.App, c *cobra.Command, args []string, err error) str
 	}
 	return ""
 }
+
+// allowsEmergency reports whether the caller may repeat a rejected write as an emergency change.
+func allowsEmergency(err error) bool { return errors.Is(err, command.ErrEmergencyAllowed) }
 
 // protectedCommands returns the alternatives to a write that a protected environment has rejected. One that takes effect at once comes
 // first, because an incident cannot wait for an approval.
@@ -54,7 +56,8 @@ func protectedCommands(a *command.App, c *cobra.Command, args []string, isEmerge
 	case "hoist flag disable":
 		lines = append(lines, "hoist flag kill "+output.ShellWord(c.Flags().Arg(0))+a.ScopedOptions())
 	case "hoist segment remove": // no edit of a segment is an emergency change, because a segment can also block users
-		lines = append(lines, failure.Step("hoist flag target FLAG off USER --comment REASON"+a.ScopedOptions(), "in an emergency, for each flag"))
+		target := "hoist flag target FLAG off USER --comment REASON" + a.ScopedOptions()
+		lines = append(lines, failure.Step(target, "in an emergency, for each flag"))
 	}
 	return strings.Join(lines, "\n   or: ")
 }

@@ -18,6 +18,6 @@ func TestNextCommand_NamesEnvironmentOnlyWhereItIsNeeded(t *testing.T) {
 		"hoist cluster finalize":                "hoist cluster finalize",
 	} {
 		info := &hoistv1.ErrorInfo{Detail: &hoistv1.Problem{Command: suggested, Environment: "qa"}}
-		require.Equal(t, want, strings.TrimSpace(nextCommand(&command.App{}, &cobra.Command{}, nil, info)))
+		require.Equal(t, want, strings.TrimSpace(nextCommand(&command.App{}, &cobra.Command{}, nil, info, false)))
 	}
 }

@@ -84,7 +84,7 @@ func Run(ctx context.Context, args []string, vars input.Variables, stdout, stder
 		}
 	}
 	if _, local := errors.AsType[*failure.Error](err); !local || f.Try == "" {
-		f.Try = cmp.Or(nextCommand(a, command, args, err), f.Try)
+		f.Try = cmp.Or(nextCommand(a, command, args, client.Info(err), allowsEmergency(err)), f.Try)
 	}
 	if f.Try == failure.PermissionHint {
 		f.Try = cmp.Or(environmentHint(ctx, a, command), permissionHint(command, code, a.Target.UsesWorkload()))

@@ -376,7 +376,8 @@ func isComment(e *hoistv1.ChangeEvent) bool { return e.GetMove() == string(fsm.C
 
 // resetCauseText words why a change request has lost its approvals, until it is approved or edited again.
 func resetCauseText(events []*hoistv1.ChangeEvent) string {
-	events = slices.DeleteFunc(slices.Clone(events), func(e *hoistv1.ChangeEvent) bool { return isComment(e) || e.GetMove() == "not-ready" })
+	isRemark := func(e *hoistv1.ChangeEvent) bool { return isComment(e) || e.GetMove() == "not-ready" }
+	events = slices.DeleteFunc(slices.Clone(events), isRemark)
 	if len(events) == 0 || events[len(events)-1].GetMove() != "reset-approvals" {
 		return ""
 	}

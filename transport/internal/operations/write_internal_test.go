@@ -78,9 +78,9 @@ func TestRolloutPlanDetails_ShowSettingsThatWeakenGuards(t *testing.T) {
 		"preview: segments staff":  "strategy: blueGreen\nblueGreen: {preview: {segments: [staff]}}\ntarget: {variant: b}\nanalysis: none",
 		"ring early: segments beta": "strategy: rings\nrings: [{name: early, segments: [beta]}]\nsteps: [{setRing: early}, {hold: 1h}]\n" +
 			"target: {variant: b}\nanalysis: none",
-		"arguments: job shop": steps + "target: {variant: b}\nanalysis: {args: {job: shop}, background: {metrics: [" + metric + "]}}",
-		"its result is ignored":    steps + "target: {variant: b}\nanalysis: {dryRun: [errors], background: {metrics: [" + metric + "]}}",
-		"does not roll it back":    steps + "onFailure: pause\ntarget: {variant: b}\nanalysis: {background: {metrics: [" + metric + "]}}",
+		"arguments: job shop":   steps + "target: {variant: b}\nanalysis: {args: {job: shop}, background: {metrics: [" + metric + "]}}",
+		"its result is ignored": steps + "target: {variant: b}\nanalysis: {dryRun: [errors], background: {metrics: [" + metric + "]}}",
+		"does not roll it back": steps + "onFailure: pause\ntarget: {variant: b}\nanalysis: {background: {metrics: [" + metric + "]}}",
 	} {
 		require.Contains(t, lines(settings), phrase)
 		require.NotContains(t, plain, phrase)

@@ -15,8 +15,8 @@ import (
 	"github.com/hoistflags/hoist/cmd/hoist/internal/output"
 	"github.com/hoistflags/hoist/cmd/hoist/internal/remote"
 	"github.com/hoistflags/hoist/fsm"
-	"github.com/hoistflags/hoist/fsm/replay/itemnode"
 	"github.com/hoistflags/hoist/fsm/model"
+	"github.com/hoistflags/hoist/fsm/replay/itemnode"
 	"github.com/hoistflags/hoist/internal/explain/serving"
 	hoistv1 "github.com/hoistflags/hoist/transport/api/hoist/v1"
 )

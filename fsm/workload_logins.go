@@ -28,7 +28,8 @@ func checkLogins(byIssuer map[string]map[string]string) (problems evaluator.Prob
 	count := 0
 	for _, issuer := range slices.Sorted(maps.Keys(byIssuer)) {
 		for _, login := range slices.Sorted(maps.Keys(byIssuer[issuer])) {
-			problems = slices.Concat(problems, checkText("/logins", login, maxActor), checkText("/logins", byIssuer[issuer][login], maxActor))
+			member := byIssuer[issuer][login]
+			problems = slices.Concat(problems, checkText("/logins", login, maxActor), checkText("/logins", member, maxActor))
 		}
 		count += len(byIssuer[issuer])
 	}

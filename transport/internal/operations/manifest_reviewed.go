@@ -18,9 +18,11 @@ func (p *filesPlan) checkReviewedOptions() error {
 	case p.isDiff, !p.state.IsReviewed(o.Actor):
 		return nil
 	case !o.KeepsDrift:
-		return FieldProblem("/keepDrift", "manifest.options", "a reviewed binding cannot overwrite drift; pass --keep-drift, without --force")
+		return FieldProblem("/keepDrift", "manifest.options",
+			"a reviewed binding cannot overwrite drift; pass --keep-drift, without --force")
 	case o.IsOneTime: // it would ignore the records
-		return FieldProblem("/oneTime", "manifest.options", "a reviewed binding cannot import, because that can overwrite drift; apply files")
+		return FieldProblem("/oneTime", "manifest.options",
+			"a reviewed binding cannot import, because that can overwrite drift; apply files")
 	}
 	return nil
 }

@@ -63,7 +63,8 @@ func TestUnmanagedKeys_AreNeverDrift(t *testing.T) {
 	require.NotContains(t, f.apply(), "warning")
 	mustRun(t, "diff", f.path, "--force")
 
-	f.replace("    rules:\n", "    rules:\n      - {id: first, if: [{attribute: targetingKey, operator: in, values: [acme]}], then: \"off\"}\n")
+	f.replace("    rules:\n",
+		"    rules:\n      - {id: first, if: [{attribute: targetingKey, operator: in, values: [acme]}], then: \"off\"}\n")
 	require.NotContains(t, f.apply(), "warning")
 	mustRun(t, "apply", f.path, "--force")
 	requirePollsFor(t, "globex", "acme")

@@ -116,8 +116,8 @@ func replaceTreeFiles(tree *os.Root, files map[string][]byte, obsolete []string,
 }
 
 // assignFiles chooses the file of each flag and group, preferring the file that already defines it. Archived flags have their own folder,
-// so a flag that was archived or unarchived gets a new file. obsolete lists the files to delete: the old files of such flags and, with prune,
-// those of flags and groups that no longer exist.
+// so a flag that was archived or unarchived gets a new file. obsolete lists the files to delete: the old files of such flags and, with
+// prune, those of flags and groups that no longer exist.
 func assignFiles(
 	tree fs.FS, out *cloudbees.Exported, o cloudbees.Options, prune bool,
 ) (files map[string][]byte, obsolete []string, err error) {

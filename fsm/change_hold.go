@@ -203,13 +203,22 @@ func (c ResumeChange) apply(d *draft) error {
 	ct.change.Hold.IsResumed = true
 	if ct.change.Status == ChangeApproved {
 		ct.markApproved()
-		if c.RunsIfOverdue && ct.change.StartAt != 0 && ct.mayStartByItself() {
+		if c.RunsIfOverdue && ct.mayRunOverdue() {
 			ct.setScheduled(ct.change.StartAt)
 		}
 	}
 	ct.commit()
 	d.otherDataChanged = true
 	return nil
+}
+
+// mayRunOverdue reports whether a resumed request can be scheduled for a start time that has passed.
+func (ct *changeTransition) mayRunOverdue() bool {
+	if ct.change.StartAt == 0 || !ct.mayStartByItself() {
+		return false
+	}
+	// A due request that lacks a valid approval fails for good, and no time is left to renew one.
+	return cmp.Or(ct.checkAuthorPermission(), ct.checkApprovalCount()) == nil
 }
 
 // resumesDirectWrite reports whether a command resumes a request whose content the policy accepts as a direct write.

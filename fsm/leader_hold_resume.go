@@ -19,10 +19,9 @@ type stopEnding struct {
 	stops             map[string][]uint64 // the revisions of the ended stops, by flag
 }
 
-// PlansHeldOnlyBy returns the held plans that concern the flags which some commands unkill or enable. Only the ended kills and disables
-// hold the plans in resumable. Another stop holds those in others, or they need an edit or a validation before they can run. The
-// environment must have no possible stops.
-func (s *State) PlansHeldOnlyBy(e *Environment, endings []Command) (resumable, others []HeldPlan) {
+// PlansHeldOnlyBy returns the plans that are held only by the kills and disables which some unkills and enables end. It omits a plan that
+// needs an edit or a validation before it can run. The environment must have no possible stops.
+func (s *State) PlansHeldOnlyBy(e *Environment, endings []Command) []HeldPlan {
 	se := &stopEnding{state: s, env: e, stops: map[string][]uint64{}}
 	for _, c := range endings {
 		switch key := c.target().Key; c.Verb() {
@@ -32,16 +31,7 @@ func (s *State) PlansHeldOnlyBy(e *Environment, endings []Command) (resumable, o
 			se.enabled, se.stops[key] = append(se.enabled, key), e.presentDisable(key)
 		}
 	}
-	for _, plan := range s.HeldPlans(e) {
-		switch stopped := se.stoppedFlagsOf(plan); {
-		case len(stopped) == 0:
-		case se.isOnlyStop(plan, stopped) && !se.needsRenewal(plan):
-			resumable = append(resumable, plan)
-		default:
-			others = append(others, plan)
-		}
-	}
-	return resumable, others
+	return slices.DeleteFunc(s.HeldPlans(e), func(plan HeldPlan) bool { return !se.isOnlyStop(plan) || se.needsRenewal(plan) })
 }
 
 // presentKills returns the revisions of a flag's kill, and of the kills that it has renewed.
@@ -77,9 +67,10 @@ func (se *stopEnding) stoppedFlagsOf(plan HeldPlan) []string {
 	})
 }
 
-// isOnlyStop reports whether nothing but the ended stops of some flags holds a plan.
-func (se *stopEnding) isOnlyStop(plan HeldPlan, stopped []string) bool {
+// isOnlyStop reports whether nothing but the ended stops holds a plan.
+func (se *stopEnding) isOnlyStop(plan HeldPlan) bool {
 	var stops []uint64
+	stopped := se.stoppedFlagsOf(plan)
 	for _, flag := range stopped {
 		stops = append(stops, se.stops[flag]...)
 	}

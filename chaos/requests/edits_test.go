@@ -60,7 +60,7 @@ func addRule(key string, r rule) edit {
 
 func removeRule(key, id string) edit {
 	return editFlag(key, "rule "+id, func(f *flag) { f.rules = slices.DeleteFunc(f.rules, func(r rule) bool { return r.id == id }) },
-		"flag", "rule", "remove", key, id)
+		"flag", "rule", "remove", key, id, "--yes")
 }
 
 func unkill(key string) edit {

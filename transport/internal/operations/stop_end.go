@@ -51,12 +51,9 @@ func (wr *writer) writeStopEnd(ctx context.Context, req Request, scope model.Sco
 				return nil, err
 			}
 		}
-		resumable, others := state.PlansHeldOnlyBy(env, unbatched(cmd))
-		listing = warnings.OfResumedPlans(resumable)
-		if goesIntoRequest(req.Options) { // a direct write has these warnings anyway
-			listing = append(listing, warnings.OfPlansThatStayHeld(env, others)...)
-		}
-		return withResumes(state, env, cmd, resumable)
+		plans := state.PlansHeldOnlyBy(env, unbatched(cmd))
+		listing = warnings.OfResumedPlans(plans)
+		return withResumes(state, env, cmd, plans)
 	}))
 	if err != nil {
 		return nil, err

@@ -9,6 +9,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/hoistflags/hoist/fsm"
+	"github.com/hoistflags/hoist/fsm/model"
 	"github.com/hoistflags/hoist/fsm/replay/stateversion"
 	hoistv1 "github.com/hoistflags/hoist/transport/api/hoist/v1"
 	"github.com/hoistflags/hoist/transport/apierror"
@@ -97,4 +98,40 @@ func TestKeepPlans_CannotBeChosenAfterTheApproval(t *testing.T) {
 	id := f.requestLaunch(&writeOptions{ChangeTitle: "Launch"})
 	f.moveChange(f.lead, id, fsm.ChangeActionApprove)
 	require.ErrorContains(t, f.tryMove(f.admin, id, fsm.ChangeActionApply, &writeOptions{KeepPlans: new(true)}), "approvers must see")
+}
+
+func TestUnkillResume_LeavesAnOverdueLaunchWithoutValidApprovalsOpen(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		f := newLaunchFixture(t)
+		launch, leaver := f.requestLaunch(&writeOptions{ChangeTitle: "Launch", StartAt: dateIn(1)}), f.caller("leaver", model.RoleApprover)
+		f.moveChange(leaver, launch, fsm.ChangeActionApprove)
+		f.apply(fsm.Kill{Scope: dev, Key: "checkout"})
+		f.holdPlans()
+		f.apply(fsm.RevokeToken{Tenant: dev.Tenant, ID: leaver.Actor.Token})
+		time.Sleep(2 * time.Hour)
+
+		f.approveAndApply(f.accepted(f.unkillAndResume(&writeOptions{ChangeTitle: "It is over"})).GetChangeId())
+		require.Equal(t, fsm.ChangeApproved, f.storedChange(launch).Status)
+		f.approveAndApply(launch)
+		require.True(t, f.isLaunched())
+	})
+}
+
+func TestUnkillResume_SurvivesTheReminderOfItsSchedule(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		f := newFixture(t)
+		f.putFlags(dev, flagServing(t, "checkout", "off"))
+		createCheckoutSchedule(f, operations.ScheduleRequest{Action: "SET_PERCENTAGE", Percentage: new(100.0), Start: dateIn(1)})
+		f.apply(fsm.Kill{Scope: dev, Key: "checkout"})
+		f.holdPlans()
+		proposed := f.accepted(f.unkillAndResume(&writeOptions{ChangeTitle: "It is over"}))
+		require.NotContains(t, strings.Join(proposed.GetWarnings(), "\n"), "stays held")
+		time.Sleep(2 * time.Hour)
+		require.True(t, f.applyAsSystem(fsm.HoldPlans{Scope: dev}).Changed)
+
+		f.moveChange(f.admin, proposed.GetChangeId(), fsm.ChangeActionApply)
+		require.True(t, f.willServeOn(dev, "checkout", "ann", 1))
+	})
 }

@@ -80,11 +80,24 @@ func (*Checker) heldWarnings(_ context.Context, w *Write) (warnings problem.List
 	for _, plan := range w.After.HeldPlans(env) {
 		if plan.Hold.Stop == w.revision() {
 			warnings = append(warnings, heldWarning(env, plan, "is held"))
-		} else if slices.ContainsFunc(plan.Flags, func(key string) bool { return slices.Contains(w.schedules.lifted, key) }) {
+		} else if w.leavesHeld(env, plan) {
 			warnings = append(warnings, heldWarning(env, plan, "stays held"))
 		}
 	}
 	return warnings.Limit(maxNamed, "%d more plans are held; hoist flag schedule list --status held lists them")
+}
+
+// leavesHeld reports whether a write ends a kill or a disable of a plan's flag, and does not resume the plan.
+func (w *Write) leavesHeld(env *fsm.Environment, plan fsm.HeldPlan) bool {
+	if !slices.ContainsFunc(plan.Flags, func(key string) bool { return slices.Contains(w.schedules.lifted, key) }) {
+		return false
+	}
+	c, isRequest := w.ChangeRequest(env, w.Receipt)
+	if !isRequest || !changereview.IsPending(c) {
+		return true
+	}
+	applied := w.Preview.Of(w.After, env, c).After // the request may resume the plan
+	return applied == nil || slices.ContainsFunc(w.After.HeldPlans(applied), func(held fsm.HeldPlan) bool { return held.ID == plan.ID })
 }
 
 // resumedWarnings names the next step of each request or promotion that a write has resumed, and that does not run without one.

@@ -22,14 +22,6 @@ func OfResumedPlans(plans []fsm.HeldPlan) problem.List {
 	return problem.List{problem.New(problem.Resumed, "this resumes %s", planNames(plans))}
 }
 
-// OfPlansThatStayHeld names the plans that a request for an unkill or an enable leaves held.
-func OfPlansThatStayHeld(env *fsm.Environment, plans []fsm.HeldPlan) (warnings problem.List) {
-	for _, plan := range plans {
-		warnings = append(warnings, heldWarning(env, plan, "stays held"))
-	}
-	return warnings.Limit(10, "%d more plans stay held")
-}
-
 // overdueStep is a step of a resumed plan whose time has passed.
 type overdueStep struct {
 	due  string // as model.InstantLayout
@@ -55,7 +47,7 @@ func OfOverdueSteps(state *fsm.State, env *fsm.Environment, commands []fsm.Comma
 				add(x.Flag, step)
 			}
 		}
-		if held := resumedRequest(env, c); held != nil && held.StartTime() != 0 {
+		if held := resumedRequest(env, c); held != nil && held.Status == fsm.ChangeApproved && held.StartTime() != 0 {
 			for _, flag := range state.FlagsOfPlan(env, held) {
 				add(flag, overdueStep{model.Instant(held.StartTime()), fmt.Sprintf("request %q", held.Title)})
 			}

@@ -69,14 +69,15 @@ func TestKeepPlans_AScriptMustChoose(t *testing.T) {
 
 func TestKeepPlans_AffectsOnlyRemovedOrNarrowedRules(t *testing.T) {
 	t.Parallel()
+	cutRule := strings.NewReplacer(`"on": 50`, `"on": 5`, `"off": 50`, `"off": 95`).Replace(betaRule)
 	for name, c := range map[string]struct {
 		rules    string
 		launches bool
 	}{
 		"narrower rule":    {blockedRule + strings.Replace(staffRule, ", intern", "", 1) + betaRule, true},
 		"two removed":      {blockedRule, true},
-		"removal and cut":  {blockedRule + strings.NewReplacer(`"on": 50`, `"on": 5`, `"off": 50`, `"off": 95`).Replace(betaRule), false},
-		"renamed and cut":  {blockedRule + staffRule + strings.NewReplacer("beta", "b", `"on": 50`, `"on": 5`, `"off": 50`, `"off": 95`).Replace(betaRule), false},
+		"removal and cut":  {blockedRule + cutRule, false},
+		"renamed and cut":  {blockedRule + staffRule + strings.Replace(cutRule, "beta", "pilot", 1), false},
 		"wider block":      {strings.Replace(blockedRule, "KP", "KP, DE", 1) + staffRule + betaRule, false},
 		"disabled rule":    {blockedRule + strings.Replace(staffRule, "id: staff", "id: staff, disabled: true", 1) + betaRule, false},
 		"rule serving off": {blockedRule + strings.Replace(staffRule, `"on"`, `"off"`, 1) + betaRule, false},
@@ -133,6 +134,20 @@ func TestKeepPlans_IsChosenByTheAuthorOrAnApprover(t *testing.T) {
 			require.Contains(t, outputOf(t, "change get "+tidy), c.review)
 			require.Contains(t, outputOf(t, "change approve "+tidy+asApprover+c.approver), "approved and applied")
 			require.Equal(t, c.launches, willLaunch(t))
+		})
+	}
+}
+
+func TestKeepPlans_IsStoredInAPromotion(t *testing.T) {
+	t.Parallel()
+	for options, launches := range map[string]bool{"": false, "--keep-plans": true} {
+		t.Run(options, func(t *testing.T) {
+			t.Parallel()
+			startDevServer(t)
+			const promote = "promotion create --from dev --to staging --flag next --execute "
+			outputOfLines(t, "env policy -e staging --approvals 0", "flag set next -f "+nextWithRules(t, staffRule), promote,
+				"flag set next --default on --start-at 2090-11-10T00:00Z -e staging", "flag rule remove next staff", promote+options)
+			require.Equal(t, launches, strings.Contains(outputOf(t, "eval next --user ann --at 2090-11-11 -e staging"), "true"))
 		})
 	}
 }

@@ -67,7 +67,10 @@ func resumeCommands(state *fsm.State, env *fsm.Environment, ids []string) (resum
 		if err != nil {
 			return nil, nil, err
 		}
-		resumes = append(resumes, fsm.SwitchSchedule{Scope: scope, Flag: x.Flag, Rule: fileRule(x.Schedule), ID: x.Schedule.ID, Running: true})
+		resumes = append(
+			resumes,
+			fsm.SwitchSchedule{Scope: scope, Flag: x.Flag, Rule: fileRule(x.Schedule), ID: x.Schedule.ID, Running: true},
+		)
 	}
 	return resumes, launches, nil
 }

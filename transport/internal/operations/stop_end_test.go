@@ -63,7 +63,10 @@ func TestUnkillResume_NamesSeveralOverdueSteps(t *testing.T) {
 		f := newFixture(t)
 		f.putFlags(dev, flagServing(t, "checkout", "off"))
 		for hours, percentage := range []float64{25, 100} {
-			createCheckoutSchedule(f, operations.ScheduleRequest{Action: "SET_PERCENTAGE", Percentage: &percentage, Start: dateIn(hours + 1)})
+			createCheckoutSchedule(
+				f,
+				operations.ScheduleRequest{Action: "SET_PERCENTAGE", Percentage: &percentage, Start: dateIn(hours + 1)},
+			)
 		}
 		f.apply(fsm.Kill{Scope: dev, Key: "checkout"})
 		f.holdPlans()

@@ -102,7 +102,11 @@ func TestKeepPlans_AnApplyHoldsByDefault(t *testing.T) {
 			t.Parallel()
 			startDevServer(t)
 			files := func(rules string) string {
-				return writeTempFile(t, "flags.yaml", `flags: [{key: next, type: boolean, enabled: true, default: "off", rules: [`+rules+`]}]`)
+				return writeTempFile(
+					t,
+					"flags.yaml",
+					`flags: [{key: next, type: boolean, enabled: true, default: "off", rules: [`+rules+`]}]`,
+				)
 			}
 			outputOfLines(t, "apply "+files(staffRule), "flag set next --default on --start-at 2090-11-10T00:00Z")
 			outputOf(t, "apply "+files("")+" "+options)
@@ -202,7 +206,12 @@ func TestUnkillResume_LeavesThePlansOfOtherStops(t *testing.T) {
 			t.Run(name+" of a "+kind, func(t *testing.T) {
 				t.Parallel()
 				startDevServer(t)
-				outputOfLines(t, "flag create base --default on --enabled", "flag create next --split on=25% --enabled --prerequisite base=on", plan)
+				outputOfLines(
+					t,
+					"flag create base --default on --enabled",
+					"flag create next --split on=25% --enabled --prerequisite base=on",
+					plan,
+				)
 				outputOfLines(t, stops...)
 				printed := outputOf(t, "flag unkill next --resume")
 				require.Equal(t, len(stops) == 1, willLaunch(t), printed)

@@ -112,7 +112,8 @@ func killSwitchCommand(a *command.App, c *cobra.Command, stateCommand fsm.Comman
 	c.Flags().StringVar(&selection.tag, "tag", "", "every flag with this tag")
 	c.Flags().BoolVar(&selection.all, "all", false, "every flag of the environment")
 	if _, isUnkill := stateCommand.(fsm.Unkill); isUnkill {
-		c.Flags().BoolVar(&selection.resumesPlans, "resume", false, "also resume the plans that the kill holds, unless another stop holds them")
+		c.Flags().
+			BoolVar(&selection.resumesPlans, "resume", false, "also resume the plans that the kill holds, unless another stop holds them")
 	}
 	c.Args = func(cmd *cobra.Command, args []string) error {
 		selectorCount := 0

@@ -294,7 +294,10 @@ owner or a schema that it omits, and only --if-revision guards against concurren
 		write.hidesFlag = cmd.Flags().Changed("enabled") && !flag.GetEnabled()
 		return d.explainInvalidDefault(flag, writeFlag(cmd.Context(), a, n, w, args[0], write))
 	}
-	c, w = a.Changing(command.Confirming(command.KeepingPlans(c), "a file holds plans, or archives a flag that may be in use"), fsm.PutFlag{})
+	c, w = a.Changing(
+		command.Confirming(command.KeepingPlans(c), "a file holds plans, or archives a flag that may be in use"),
+		fsm.PutFlag{},
+	)
 	return c
 }
 
@@ -373,7 +376,8 @@ func flagSwitchCommand(a *command.App, verb, short string, enabled bool) *cobra.
 			Environment: n.Environment, Key: key, Enabled: enabled, Resume: write.resumesPlans, Write: o})
 	}
 	if enabled {
-		c.Flags().BoolVar(&write.resumesPlans, "resume", false, "also resume the plans that the disable holds, unless another stop holds them")
+		c.Flags().
+			BoolVar(&write.resumesPlans, "resume", false, "also resume the plans that the disable holds, unless another stop holds them")
 		command.Confirming(c, "resuming plans")
 	}
 	return flagWriteCommand(a, c, write)

@@ -1,1 +1,1 @@
-import"./chunk-AJJR4KR3.js";
+import"./chunk-IFG3IE3F.js";

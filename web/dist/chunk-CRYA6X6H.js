@@ -1,1 +1,0 @@
-import{Fd as f,Hd as n,Rb as o}from"./chunk-AJJR4KR3.js";function i(e){let{changed:t,effect:r,items:c}=e.receipt??{};return t&&!r&&!c&&!e.proposed?{effect:{summary:"What users get does not change now."}}:f(e)}function m({dryRun:e,inputs:t=[]}){return o(n,{load:async()=>i(await e()),inputs:t})}export{i as a,m as b};

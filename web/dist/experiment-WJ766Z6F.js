@@ -1,1 +1,0 @@
-import{b as o,c as r}from"./chunk-A6XX4LMR.js";import"./chunk-CJA46CJD.js";import"./chunk-JADG6Z3B.js";import"./chunk-LND6AV7A.js";import"./chunk-CRYA6X6H.js";import"./chunk-2OXJAC7G.js";import"./chunk-23E67FIY.js";import"./chunk-NVHBDLTB.js";import"./chunk-67JBZU2K.js";import"./chunk-AJJR4KR3.js";export{r as Experiment,o as State};

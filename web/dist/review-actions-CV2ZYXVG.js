@@ -1,1 +1,0 @@
-import{a as o,b as r}from"./chunk-ZHVUA6GF.js";import"./chunk-6M275Z4I.js";import"./chunk-2OXJAC7G.js";import"./chunk-BSXINYH2.js";import"./chunk-JIMGVJIT.js";import"./chunk-23E67FIY.js";import"./chunk-NVHBDLTB.js";import"./chunk-67JBZU2K.js";import"./chunk-AJJR4KR3.js";export{r as ReviewActions,o as confirmCancel};

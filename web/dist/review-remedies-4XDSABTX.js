@@ -1,1 +1,0 @@
-import{a as o,b as r,c as m}from"./chunk-BSXINYH2.js";import"./chunk-JIMGVJIT.js";import"./chunk-23E67FIY.js";import"./chunk-NVHBDLTB.js";import"./chunk-67JBZU2K.js";import"./chunk-AJJR4KR3.js";export{o as editActions,r as editAlternative,m as unblockActions};

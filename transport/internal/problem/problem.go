@@ -74,7 +74,7 @@ const (
 	NotDelivered  Code = "not-delivered"         // a stop may not reach a server, an edge or a proxy
 	ClusterTime   Code = "cluster-time"          // scheduled work runs early or late, because the cluster's time is wrong
 	Emergency     Code = "emergency"             // the write skipped approval, and is reviewed afterwards
-	NeedsApproval Code = "needs-approval"        // an operator's rollback of a promotion was only requested
+	NeedsApproval Code = "needs-approval"        // a write that usually needs no approval has opened a request
 
 	AnonymousTarget  Code = "anonymous-target"        // a route's requests without a user move, or stay at a target with 0 %
 	AbortedBefore    Code = phrase.CodeAbortedBefore  // the last rollout of the same candidate was aborted

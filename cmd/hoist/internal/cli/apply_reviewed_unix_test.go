@@ -163,6 +163,28 @@ func TestReviewedBinding_OpensRequestDuringFreeze(t *testing.T) {
 	p.requireRequest("value: 6", "value: 7")
 }
 
+func TestReviewedBinding_ExplainsWhyADisableWaits(t *testing.T) {
+	t.Parallel()
+	p := startPipeline(t, "reviewed: true", "")
+	mustRunLine(t, "env freeze --reason release")
+	require.NotContains(t, p.merge("value: 5", "value: 6").Stderr, "hoist flag kill")
+	require.Regexp(t, `(?s)because a freeze applies\n.*hoist flag kill search`, p.merge(searchOn, searchOff).Stderr)
+}
+
+func TestReviewedBinding_ReleasesNoRejectedEdit(t *testing.T) {
+	t.Parallel()
+	p := startPipeline(t, "reviewed: true", "")
+	mustRunLine(t, "env freeze --reason release")
+	mustRunLine(t, "change reject "+p.requireRequest(pollsOff, pollsOn)+" --comment no --token "+createToken(t, "bob", "approver"))
+	mustRunLine(t, "env unfreeze")
+	p.requireRequest("value: 5", "value: 6")
+	p.requireRejected("an approver has rejected", "apply", p.path, "--keep-drift")
+	require.Equal(t, "false", servedTo(t, "ann", "polls"))
+
+	p.requireDirect(pollsOn, pollsOff)
+	requireLimit(t, "6")
+}
+
 func TestReviewedBinding_OpensRequestForOtherTeam(t *testing.T) {
 	t.Parallel()
 	p := startPipeline(t, "reviewed: true", "")

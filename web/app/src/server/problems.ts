@@ -62,6 +62,7 @@ const headings: Record<string, string | undefined> = {
   held: "Held",
   "not-measured": "Not measured",
   "too-few-approvers": "Too few approvers",
+  "needs-approval": "Needs approval",
   "unknown-login": "Unknown login",
 };
 

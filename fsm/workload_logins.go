@@ -151,7 +151,7 @@ func (s *State) mayApproveOwnMerge(c *Change, login TriggeringLogin) bool {
 		return false
 	}
 	// An admin may have mapped the login since the sign-in.
-	if users := s.UsersNamed(binding.Tenant, binding.Logins[model.NormalizeUser(login.Name)]); len(users) > 0 {
+	if users := s.usersOfLogin(binding, login); len(users) > 0 {
 		return slices.ContainsFunc(c.Approvals, func(a ChangeApproval) bool { return isAmongUsers(a.By, users, s.sameApprover) })
 	}
 	if len(c.Approvals) == 0 {
@@ -160,6 +160,19 @@ func (s *State) mayApproveOwnMerge(c *Change, login TriggeringLogin) bool {
 	// A member who has another login is another user.
 	others := s.UsersNamed(binding.Tenant, slices.Collect(maps.Values(binding.Logins))...)
 	return slices.ContainsFunc(c.Approvals, func(a ChangeApproval) bool { return !isAmongUsers(a.By, others, s.sameApprover) })
+}
+
+// usersOfLogin returns the names of the member to whom a login is mapped now.
+func (s *State) usersOfLogin(binding *Token, login TriggeringLogin) []string {
+	return s.UsersNamed(binding.Tenant, binding.Logins[model.NormalizeUser(login.Name)])
+}
+
+// hasTriggeringLogin reports whether a login that has triggered the pipeline of a request is mapped to the actor now.
+func (s *State) hasTriggeringLogin(c *Change, a model.Actor) bool {
+	return slices.ContainsFunc(c.Logins, func(login TriggeringLogin) bool {
+		binding, exists := s.Token(login.Binding)
+		return exists && isAmongUsers(a, s.usersOfLogin(binding, login), s.sameApprover)
+	})
 }
 
 // updateRequiredApprovals counts again for a request whose number of required approvals depends on who has approved it.

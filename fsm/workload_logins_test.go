@@ -96,6 +96,7 @@ func TestUnknownLogin_LaterMappingReleasesOnlyOtherApprovers(t *testing.T) {
 	require.False(t, m.isReleasedBy(m.ann, own))
 	m.mapLogins(map[string]string{"ann-gh": "ann@example.com"})
 	require.Error(t, m.act(m.ann, own, fsm.ChangeActionApply))
+	require.ErrorContains(t, m.act(m.ann, other, fsm.ChangeActionApprove), "you triggered the pipeline")
 	require.True(t, m.isReleasedBy(m.bob, other))
 
 	m.mapLogins(map[string]string{"ann-gh": "typo@example.com"})

@@ -157,6 +157,7 @@ func (h itemHistory) overwrittenWrites(record, result []byte) (writes []drift.Wr
 		return nil
 	}
 	changed, drifted := h.differences(h.current, result), h.differences(record, h.current)
+	changed = slices.DeleteFunc(changed, addsUnmanagedAnnotation)
 	partsByVersion := make([][]merge.Difference, len(h.versions))
 	for _, writer := range h.attribute(merge.Intersect(changed, drifted), record) {
 		partsByVersion[writer.index] = writer.parts

@@ -2,6 +2,7 @@ package fsm
 
 import (
 	"github.com/hoistflags/hoist/evaluator"
+	"github.com/hoistflags/hoist/fsm/definitions/merge"
 	"github.com/hoistflags/hoist/fsm/definitions/unmanaged"
 	"github.com/hoistflags/hoist/fsm/model"
 	"github.com/hoistflags/hoist/fsm/replay/enddate"
@@ -38,6 +39,12 @@ func (edit DeclaredEdit) CheckUnmanagedKeys() evaluator.Problems {
 
 func hasUnmanagedKeys(kind model.ObjectKind, definition []byte) bool {
 	return unmanaged.MayBe(definition) && unmanaged.Is(decodeDatedItem(kind, definition))
+}
+
+// addsUnmanagedAnnotation reports whether a difference is the annotation that an export proposes. It overwrites nothing that a user has
+// written.
+func addsUnmanagedAnnotation(d merge.Difference) bool {
+	return d.Path == "annotations/"+unmanaged.Annotation && d.Before == ""
 }
 
 // withoutKeyEdits returns a record from which the files have not changed any unmanaged key.

@@ -127,7 +127,7 @@ func TestExport_DriftCopiesKeysOnlyWhereFilesListSome(t *testing.T) {
 	require.Regexp(t, `(?s)globex.*key: polls.*hoist/keys.*key: banner.*hoist/keys`, f.text())
 	require.NotRegexp(t, "acme|initech", f.text())
 	mustRunLine(t, "flag disable banner") // while the pull request is open
-	f.apply()
+	require.NotContains(t, f.apply(), "overwrite")
 	require.Equal(t, "false", servedTo(t, "initech", "banner"))
 	mustRunLine(t, "flag enable banner")
 	require.NotContains(t, f.apply(), "warning")

@@ -43,7 +43,9 @@ func TestResume_ShowsAndRunsAnOverdueLaunch(t *testing.T) {
 				f.holdPlans()
 				time.Sleep(2 * time.Hour)
 
-				id := propose(f, launch).GetChangeId()
+				proposed := propose(f, launch)
+				requireLines(t, 0, proposed.GetWarnings(), "stays held")
+				id := proposed.GetChangeId()
 				effect, _ := f.Changes.Review(t.Context(), f.viewChange(id, nil))
 				require.Regexp(t, "(?i)everyone gets `on`", effect.GetSummary())
 				require.False(t, f.willServeOn(dev, "checkout", "ann", 1))

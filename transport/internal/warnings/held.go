@@ -110,12 +110,12 @@ func resumedWarnings(env *fsm.Environment, revision uint64) (warnings problem.Li
 		if c.Kind == fsm.ChangePromotion {
 			noun, apply = "promotion", "execute"
 		}
-		state, action := "waits for approval", "approve"
+		state, purpose, action := "waits for approval", "to review and approve it", "get" // the approval may need its hash
 		if c.ValidApprovals() >= c.Required {
-			state, action = "is not in effect", apply
+			state, purpose, action = "is not in effect", "to "+apply+" it", apply
 		}
 		warnings = append(warnings, problem.New(problem.Held, "%s is resumed, but %s", changereview.Name(c), state).
-			About(model.ObjectChange, c.ID).WithCommand("to "+action+" it", "hoist "+noun+" "+action+" "+c.ID))
+			About(model.ObjectChange, c.ID).WithCommand(purpose, "hoist "+noun+" "+action+" "+c.ID))
 	}
 	return warnings
 }

@@ -43,10 +43,14 @@ func (r reviewSubject) describeWait() string {
 	switch {
 	case m.GetHold() != nil:
 		return "it is not in effect: it is " + holdText(m)
+	case r.status == string(fsm.ChangeScheduled):
+		text := "it is scheduled for " + output.TimeIn(m.GetScheduledAt(), m.GetTimezone())
+		if len(r.blockers) > 0 { // a freeze, for example, may end before that time
+			text += ", but does not run while it is blocked: " + r.describeBlockers()
+		}
+		return text
 	case len(r.blockers) > 0:
 		return "it is not in effect, and cannot be applied: " + r.describeBlockers()
-	case r.status == string(fsm.ChangeScheduled):
-		return "it is scheduled for " + output.TimeIn(m.GetScheduledAt(), m.GetTimezone())
 	case missing > 0:
 		return "it is not in effect: it waits for " + output.Count(missing, "more approval")
 	case len(m.GetMissingTeams()) > 0:

@@ -217,7 +217,7 @@ func (ct *changeTransition) mayRunOverdue() bool {
 	if ct.change.StartAt == 0 || !ct.mayStartByItself() {
 		return false
 	}
-	// A due request that lacks a valid approval fails for good, and no time is left to renew one.
+	// A due request that lacks a valid approval fails permanently, and no time is left to renew one.
 	return cmp.Or(ct.checkAuthorPermission(), ct.checkApprovalCount()) == nil
 }
 

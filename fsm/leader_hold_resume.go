@@ -49,7 +49,7 @@ func (e *Environment) presentDisable(flag string) (revisions []uint64) {
 		if v.Record == nil {
 			return nil
 		}
-		if mustDecode(evaluator.DecodeFlag(v.Record)).Enabled {
+		if mustDecode(evaluator.FlagOf(v.Record)).Enabled {
 			return revisions
 		}
 		revisions = []uint64{v.Revision}

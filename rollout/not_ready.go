@@ -35,11 +35,13 @@ func (s *session) announceNotReady(now time.Time, state *fsm.State) time.Time {
 		if !isKnown {
 			at = state.NextReadinessCheck(env, c.last)
 		}
-		if times[env] = at; at < next.UnixMilli() {
+		times[env] = at
+		if at < next.UnixMilli() {
 			next = time.UnixMilli(at)
 		}
 	}
-	if c.next = times; next.After(now) {
+	c.next = times
+	if next.After(now) {
 		return next
 	}
 	c.next = nil

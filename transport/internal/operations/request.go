@@ -88,7 +88,8 @@ func fingerprintWith(last []byte, texts ...string) []byte {
 type commandBuilder struct {
 	build      func(*fsm.State) (fsm.Command, error)
 	readsState bool
-	// selectsFlags is set if build reads the state only to select the flags of a kill or an unkill. The rest of its command is then the same
+	// selectsFlags is set if build reads the state only to select the flags of a kill or an unkill. The rest of its command is then the
+	// same
 	// for a replay.
 	selectsFlags bool
 

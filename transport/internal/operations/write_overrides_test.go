@@ -172,7 +172,11 @@ func (tr *editTranscript) perform(verb string, n []int) error {
 		flag := tr.storedFlag(dev, "pay")
 		flag.Rules = nil
 		if verb == "target" {
-			listed := evaluator.Clause{Attribute: "targetingKey", Operator: evaluator.OpIn, Values: []evaluator.Value{evaluator.String("tester")}}
+			listed := evaluator.Clause{
+				Attribute: "targetingKey",
+				Operator:  evaluator.OpIn,
+				Values:    []evaluator.Value{evaluator.String("tester")},
+			}
 			flag.Rules = []evaluator.Rule{{ID: "targets-on", If: []evaluator.Clause{listed}, Then: evaluator.Serve{Variant: "on"}}}
 		}
 		tr.apply(fsm.PutFlag{Scope: dev, Flag: flag})

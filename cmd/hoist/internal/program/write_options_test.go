@@ -41,7 +41,14 @@ func TestCommands_WritesHaveTheirOptions(t *testing.T) {
 			assert.True(t, has(option), "%s lacks --%s: use command.App.Changing", path, option)
 		}
 		for _, option := range []string{"change", "edit-change"} {
-			assert.Equal(t, !listed(alwaysDirect) || path == "env revert" || path == "change resume", has(option), "%s and --%s", path, option)
+			assert.Equal(
+				t,
+				!listed(alwaysDirect) || path == "env revert" || path == "change resume",
+				has(option),
+				"%s and --%s",
+				path,
+				option,
+			)
 		}
 	})
 	require.Greater(t, writes, 50)

@@ -50,7 +50,7 @@ func (e *episode) predictResults(r *request) map[outcome]bool {
 			shown[outcome{p, off}] = true
 		}
 	}
-	hasNoEffect := r.Effect.Summary == "No user is affected."
+	hasNoEffect := r.Effect.Summary == "No user is affected." || strings.HasPrefix(r.Effect.Summary, "The request is held. Resuming")
 	if hasNoEffect && r.start == 0 {
 		return shown
 	}

@@ -25,6 +25,9 @@ const (
 	UnknownCreation = "New flag; the history no longer has the details."
 )
 
+// NoneIfResumed replaces None for a held request, whose effect is usually hidden by the disable that holds it.
+const NoneIfResumed = "The request is held. Resuming it changes no result while its flags stay as they are now."
+
 // The notes of an effect whose rows may not cover every changed result.
 const (
 	partialFlags    = "The effect is partial: further flags may be affected."
@@ -118,6 +121,7 @@ func Describe(state *fsm.State, write *fsm.WriteEffect, options Options) *Effect
 		if len(found.rows)+len(found.gaps)+len(found.unknown) == 0 {
 			continue
 		}
+		markHeld(found.rows, options.Request)
 		f := Flag{AffectedFlag: a, Routes: write.RoutesOf(a.Key), Rows: found.rows, Later: found.stages, rank: b.rank(a)}
 		if found.unknown != "" {
 			f.notes, hasUnknown = []string{found.unknown}, true
@@ -154,6 +158,9 @@ func Describe(state *fsm.State, write *fsm.WriteEffect, options Options) *Effect
 	}
 	e.Complete = len(gaps) == 0 && !hasUnknown
 	e.summarize(format, slices.Concat(notes, without(slices.Concat(shared, gaps), nil)), complete && len(notes) == 0)
+	if e.Summary == None && isHeld(options.Request) {
+		e.Summary = NoneIfResumed
+	}
 	return e
 }
 

@@ -38,6 +38,9 @@ type cause struct {
 	ran [2]bool // on which sides
 }
 
+// limitsWrite reports whether a step that ends a row makes the write temporary. A plan that runs without the write too does not.
+func (c cause) limitsWrite() bool { return c.kind == expiry || !c.ran[beforeSide] }
+
 // causeOf returns the last cause that changed a flag itself, or else the last cause. The moment must have one.
 func (m *moment) causeOf(key string) cause {
 	for _, c := range slices.Backward(m.causes) {

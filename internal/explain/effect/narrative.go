@@ -13,6 +13,9 @@ import (
 // failsUnlessResolved is the note of a request that is certain to fail at its start time.
 const failsUnlessResolved = "The request will fail unless its conflict is resolved."
 
+// overdueEvent replaces the start of a row whose step should have run before the write.
+const overdueEvent = "at once, because it is overdue"
+
 // flagEffect is what a write does to one flag. It is empty if no result changes, now or later.
 type flagEffect struct {
 	rows    []Row
@@ -123,9 +126,20 @@ func (n *narrative) begin(rows []Row, p period) {
 	}
 }
 
+// replaceOpen replaces the open rows whose users get another result before those rows can take effect.
+func (n *narrative) replaceOpen(rows []Row, event string) {
+	for _, i := range n.open {
+		r := &n.rows[i]
+		if at := slices.IndexFunc(rows, r.sameUsers); at >= 0 && !slices.ContainsFunc(rows, r.sameOutcome) {
+			*r = rows[at]
+			r.Event = cmp.Or(r.Event, event)
+		}
+	}
+}
+
 // end closes the open rows that the rows of a moment do not continue. A row gets no end if the next row for its users replaces it. It stays
 // open if its users keep their result, which they would now have without the write too.
-func (n *narrative) end(m *moment, c cause, rows []Row, at time.Time) {
+func (n *narrative) end(m *moment, c cause, rows []Row) {
 	var step *difference // what the moment changes on the side after the write
 	n.open = slices.DeleteFunc(n.open, func(i int) bool {
 		r := &n.rows[i]
@@ -144,8 +158,8 @@ func (n *narrative) end(m *moment, c cause, rows []Row, at time.Time) {
 		})
 		if ends && c.recurs() {
 			r.Event = "until the next run at " + cronText(c.schedule)
-		} else if ends {
-			r.End = at
+		} else if ends && c.kind != rolloutStep { // the time of a rollout's step is only an estimate
+			r.End, r.isTemporary = timeIn(m.at, c.zone), slices.ContainsFunc(m.causes, cause.limitsWrite)
 		}
 		return ends
 	})
@@ -172,7 +186,10 @@ func (n *narrative) addPlanned(t *timeline) {
 			return c.kind == rolloutStep && slices.ContainsFunc(rows, func(r Row) bool { return r.covers(step) })
 		}), period{})
 		steps = nil
-		n.end(m, c, rows, p.start)
+		if p.event == overdueEvent {
+			n.replaceOpen(rows, p.event)
+		}
+		n.end(m, c, rows)
 		n.begin(rows, p)
 		for _, lost := range m.causes {
 			if lost.kind == requestRun && !lost.ran[afterSide] && len(rows) > 0 {
@@ -313,6 +330,8 @@ func (n *narrative) periodOf(t *timeline, m *moment, c cause) period {
 		return period{event: "once the rollout" + of + " has added ring " + quote(c.rollout.Steps()[c.rollout.Step+1].SetRing)}
 	case c.kind == rolloutStep:
 		return period{event: "at a later step of the rollout" + of}
+	case !c.recurs() && !isCancelled && m.at == n.future.start && c.due < m.at:
+		return period{event: overdueEvent}
 	case !c.recurs():
 		return period{start: start}
 	}

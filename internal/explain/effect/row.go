@@ -30,6 +30,8 @@ type Row struct {
 	fields []valuediff.Field // of the claim; the strings may name only the first
 	action action
 	users  string // Who with its keys, if Who only counts them
+
+	isTemporary bool // End is a part of the write or an end date, and not the time of another plan
 }
 
 func (r Row) sameUsers(other Row) bool { return r.Who == other.Who && r.users == other.users }

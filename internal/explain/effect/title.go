@@ -57,10 +57,11 @@ func (e *Effect) Title() string {
 	general := "Change what " + f.Key + " serves"
 	var parts []string
 	for i, r := range rows {
-		if r.Event != "" || !r.Start.Equal(rows[0].Start) {
+		hasOwnEvent := r.Event != "" && r.Event != ifResumed // a title outlasts the hold
+		if hasOwnEvent || !r.Start.Equal(rows[0].Start) {
 			return general
 		}
-		limit := ifTrue(!r.End.IsZero(), " for a limited time")
+		limit := ifTrue(r.isTemporary, " for a limited time")
 		parts = append(parts, r.action.verb+" "+choose(i == 0, f.Key, "it")+r.action.complement+limit)
 	}
 	title := upperFirst(Plain(joinFirst(parts, "and")))

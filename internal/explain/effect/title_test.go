@@ -4,7 +4,10 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/stretchr/testify/require"
+
 	"github.com/hoistflags/hoist/fsm"
+	"github.com/hoistflags/hoist/fsm/model"
 )
 
 func TestTitle_ClaimsOnlyTheEffect(t *testing.T) {
@@ -25,4 +28,19 @@ func TestTitle_ClaimsOnlyTheEffect(t *testing.T) {
 		newCase("a long condition", "Change what f serves", putF("off"), putFMatching(long)),
 		newCase("a number", "Set f to on for everyone", putF("off"), putF("on")),
 	})
+}
+
+func TestTitle_IsLimitedOnlyByTheWritesOwnEnd(t *testing.T) {
+	const april = "2030-04-01T00:00:00.000Z"
+	n := newNode(t)
+	n.mustApply(putBooleanCommand("f", enabledServingOff))
+	window := putScheduleOfFCommand(model.Schedule{Action: model.ActionValue, Variant: "on", Start: marchInstant, End: april})
+	require.Equal(t, "Release f to everyone for a limited time", n.applyAndDescribe(window).Title())
+
+	n = newNode(t)
+	n.mustApply(putBooleanCommand("f", enabledServingOn), putBooleanCommand("g", prerequisiteOnF+enabledServingOff),
+		putScheduleOfFCommand(model.Schedule{Action: model.ActionDisable, Start: marchInstant}))
+	e := n.applyAndDescribe(putBooleanCommand("g", prerequisiteOnF+enabledServingOn))
+	require.False(t, e.Rows()[0].End.IsZero(), "the plan of the prerequisite ends the row")
+	require.Equal(t, "Release g to everyone", e.Title())
 }

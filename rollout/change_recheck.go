@@ -49,6 +49,9 @@ func (s *session) recheckChanges(now time.Time, state *fsm.State) time.Time {
 		if checked[at].env == env {
 			continue
 		}
+		if env.HasPendingStops() { // the plans that a stop holds need no notice, and the verdict on it changes the environment again
+			continue
+		}
 		if len(env.WatchedChanges()) > 0 || len(env.SchedulesAffectedSince(checked[at].env)) > 0 {
 			changed = append(changed, env)
 		} else {

@@ -31,7 +31,7 @@ func Verdict(state *fsm.State, env *fsm.Environment, c *fsm.Change, action fsm.T
 			v.Uncovered = cmp.Or(state.OutdatedValidation(env, c), v.Uncovered)
 		}
 		if action.Action == fsm.ChangeActionRecheck {
-			v.Notice = notice(state, effect, v)
+			v.Notice = notice(c, effect, v)
 		}
 	}
 	return v

@@ -92,5 +92,5 @@ func hasUnannouncedEffect(state *fsm.State, env *fsm.Environment, c *fsm.Change,
 		return true
 	}
 	return c.Status != fsm.ChangePending && c.Status != fsm.ChangeValidated &&
-		c.Notice != notice(state, effect, state.MergeVerdict(env, c, fsm.TransitionChange{Action: fsm.ChangeActionRecheck}))
+		c.Notice != notice(c, effect, state.MergeVerdict(env, c, fsm.TransitionChange{Action: fsm.ChangeActionRecheck}))
 }

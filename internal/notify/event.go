@@ -11,6 +11,7 @@ import (
 	"github.com/hoistflags/hoist/fsm/replay/itemnode"
 	"github.com/hoistflags/hoist/internal/experiment"
 	"github.com/hoistflags/hoist/internal/format/safetext"
+	"github.com/hoistflags/hoist/internal/schedules/origin"
 )
 
 // Event is a change that webhook receivers can subscribe to. Its type has the form OBJECT.ACTION, such as flag.killed.
@@ -232,7 +233,7 @@ func skipReason(state *fsm.State, row *model.Audit) string {
 		}
 		for _, run := range x.Progress.Runs {
 			if run.Revision == row.Index && run.Skipped > 0 {
-				return safetext.Clip("schedule "+x.Schedule.ID+" was skipped: "+fsm.Reword(run.Why)) + plannedBy(x.By)
+				return safetext.Clip("schedule "+x.Schedule.ID+" was skipped: "+fsm.Reword(run.Why)) + plannedBy(origin.Author(env, x))
 			}
 		}
 	}
@@ -290,15 +291,32 @@ func reasonOf(state *fsm.State, row *model.Audit) string {
 			return safetext.Clip(fsm.Reword(row.Reason)) + plannedBy(c.Author)
 		}
 	}
-	changes, comment := fieldchange.Split(state.ReasonWithChanges(row))
+	changes, comment := fieldchange.Split(withScheduleAuthors(state, row, state.ReasonWithChanges(row)))
 	reason := fieldchange.Join(safetext.Sanitize(changes, maxSettingsBytes), safetext.Clip(comment))
 	reasons := slices.DeleteFunc(append([]string{reason}, shipWarnings(state, row)...),
 		func(text string) bool { return text == "" })
 	return strings.Join(reasons, "; ")
 }
 
-func plannedBy(author model.Actor) string {
-	return "; planned by " + safetext.Clip(cmp.Or(author.ID, author.Email, author.Kind))
+func plannedBy(author model.Actor) string { return "; planned by " + safetext.Clip(nameOf(author)) }
+
+func nameOf(actor model.Actor) string { return cmp.Or(actor.ID, actor.Email, actor.Kind) }
+
+// withScheduleAuthors names the author of each schedule in the reason of an audit event. The stored reason names the actor who wrote the
+// schedule, which can be an approver.
+func withScheduleAuthors(state *fsm.State, row *model.Audit, reason string) string {
+	env, ok := state.Environment(row.Tenant, row.Environment)
+	key, isFlag := itemnode.CutFlag(row.Target)
+	if !ok || !isFlag || !isSideEffect(row) {
+		return reason
+	}
+	for _, x := range env.Overrides(key) {
+		if x.Schedule != nil {
+			prefix := "schedule " + x.Schedule.PublicID() + " by "
+			reason = strings.ReplaceAll(reason, prefix+nameOf(x.By)+":", prefix+nameOf(origin.Author(env, x))+":")
+		}
+	}
+	return reason
 }
 
 // shipWarnings returns why the variants that an audit event shipped, or that its change request ships, are not safe to ship. Results do

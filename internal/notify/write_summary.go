@@ -129,6 +129,8 @@ func (s summarizer) describe(view *receiverView) (out writeSummary) {
 	})
 	out.text = e.Summary
 	switch {
+	case e.Summary == effect.NoneIfResumed, e.Summary == effect.None && isSideEffect(s.row):
+		out.text = "" // a plan that is held or late changes nothing now, but users miss what it would have done
 	case hidden && e.Summary == effect.None:
 		out.text = "No user is affected through the flags that this receiver follows."
 	case e.Count == 1 && e.Summary == e.Flags[0].Sentence && (len(view.events) > 1 || view.events[0].Subject != itemnode.Flag(e.Flags[0].Key)):

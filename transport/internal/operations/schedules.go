@@ -7,6 +7,7 @@ import (
 
 	"github.com/hoistflags/hoist/fsm"
 	"github.com/hoistflags/hoist/fsm/model"
+	"github.com/hoistflags/hoist/internal/schedules/origin"
 	hoistv1 "github.com/hoistflags/hoist/transport/api/hoist/v1"
 	"github.com/hoistflags/hoist/transport/auth"
 	"github.com/hoistflags/hoist/transport/internal/problem"
@@ -122,7 +123,7 @@ func fileRule(s *model.Schedule) string {
 // ScheduleAction is the type of Pause, Resume and Delete. It needs at least one ID, and changes all of the schedules atomically.
 type ScheduleAction func(ctx context.Context, req Request, scope model.Scope, ids ...string) (*hoistv1.ScheduleReceipt, error)
 
-// GetSchedule returns a schedule with what blocks it now.
+// GetSchedule returns a schedule with its author and with what blocks it now.
 func GetSchedule(env *fsm.Environment, id string) (*hoistv1.Schedule, error) {
 	x, err := findSchedule(env, id)
 	if err != nil {
@@ -173,6 +174,7 @@ func (s Schedules) scheduleAfter(scope model.Scope, id string, receipt *hoistv1.
 // currentSchedule returns the message of a schedule with what blocks it now.
 func currentSchedule(env *fsm.Environment, x model.Override) *hoistv1.Schedule {
 	m := wire.EncodeSchedule(env.Key(), x)
+	m.CreatedBy = wire.EncodeActor(origin.Author(env, x))
 	m.Blocker, m.Notice = env.ScheduleOutlook(x)
 	return m
 }

@@ -273,6 +273,38 @@ test("a held request stays held when it is rescheduled, and its page resumes it"
   assert.deepEqual([change.status, change.scheduledAt], ["SCHEDULED", "2040-02-05T08:00:00Z"]);
 });
 
+test("the review of an unkill names the requests that it resumes", async (t) => {
+  const stopped = flag("stopped", { enabled: true, default: { variant: "off" } });
+  await hoist.call("FlagService/Put", { flag: stopped });
+  const write = { changeTitle: "Stopped launch", startAt: "2040-01-05T08:00:00Z" };
+  await hoist.call("FlagService/Put", { flag: { ...stopped, default: { variant: "on" } }, write });
+  await hoist.call("FlagService/Kill", { key: "stopped" });
+  const { receipt } = await hoist.call("FlagService/Unkill", { key: "stopped", resume: true, write: { changeTitle: "It is over" } });
+  const page = await open(t, `review=${receipt.changeId}`);
+  await page.getByText(/proposes to change stopped and to resume 1 held request in/).waitFor();
+  const link = page.getByRole("heading", { name: "Stopped launch" }).getByRole("link");
+  await link.waitFor();
+  assert.doesNotMatch(await page.getByRole("main").innerText(), /hoist change get|does not restart/);
+
+  await link.click();
+  await page.getByText(/if the kill has ended and the request is resumed/).waitFor();
+  await page.getByText(/^hoist held it/).waitFor();
+});
+
+test("a request that a disable holds is not reported as weakened", async (t) => {
+  const paused = flag("paused-launch", { enabled: true, default: { variant: "off" } });
+  await hoist.call("FlagService/Put", { flag: paused });
+  const write = { changeTitle: "Paused launch", startAt: "2040-01-05T08:00:00Z" };
+  const { receipt } = await hoist.call("FlagService/Put", { flag: { ...paused, default: { variant: "on" } }, write });
+  const page = await open(t, `review=${receipt.changeId}`);
+  await page.getByText(/^Scheduled for/).waitFor();
+  await hoist.call("FlagService/Put", { flag: { ...paused, enabled: false } });
+  await page.getByText(/^hoist held it/).waitFor();
+  const { change } = await hoist.call("ChangeService/Get", { id: receipt.changeId });
+  assert.equal(change.notice, undefined);
+  assert.match(change.effect.summary, /^The request is held/);
+});
+
 test("production: a missing flag offers its promotion, and only a copy made there opens a request by default", async (t) => {
   const own = await startDevServer({ flags: [flag("first")] });
   t.after(own.stop);

@@ -18,7 +18,8 @@ import { cacheFlag, flags, staleSeconds } from "../server/store";
 import { dryRun, isProtected, reportWrite, write } from "../server/write";
 import { missingRole } from "../shared/permissions";
 import { ActionButton } from "../parts/act";
-import { ApiError } from "../server/api";
+import { api, ApiError } from "../server/api";
+import { useLoaded } from "../server/loaded";
 
 /** Write identifies a write whose delivery is followed. keys are the flags that it changed. */
 export interface Write {
@@ -153,6 +154,23 @@ function PlannedAfterUnkill({ env, state }: { env: string; state: FlagStateJson 
   return timeline.data || changes.length === 0 ? <PlannedList changes={changes} /> : <LoadState of={timeline} what="the planned changes" />;
 }
 
+/** AbortedRollouts says that the unkill restarts no rollout, if the kill of one of the flags has aborted any. */
+function AbortedRollouts({ env, keys }: { env: string; keys: string[] }) {
+  const flag = keys.length === 1 ? keys[0] : undefined;
+  const loaded = useLoaded(() => api.read("RolloutService/List", { environment: env, flag }), `${env}/${keys.join()}`);
+  if (loaded.error) {
+    return <LoadState of={loaded} what="the earlier rollouts" />;
+  }
+  const hasAborted = loaded.data?.rollouts?.some(({ flag: key = "", phase, revision }) => {
+    const kill = flags.value
+      .get(env)
+      ?.get(key)
+      ?.exposures?.find((x) => x.owner === "kill");
+    return keys.includes(key) && phase === "aborted" && Number(revision) >= Number(kill?.revision);
+  });
+  return hasAborted ? <p class="small muted">A rollout that the kill aborted does not restart.</p> : null;
+}
+
 /** AfterUnkill shows how users will not return to what they had: an edit during the kill, and the fate of each planned change. */
 export function AfterUnkill({ env, flag }: { env: string; flag: string }) {
   const state = flags.value.get(env)?.get(flag);
@@ -169,7 +187,7 @@ export function AfterUnkill({ env, flag }: { env: string; flag: string }) {
         </p>
       )}
       {state && <PlannedAfterUnkill env={env} state={state} />}
-      <p class="small muted">A rollout that the kill aborted does not restart.</p>
+      <AbortedRollouts env={env} keys={[flag]} />
     </>
   );
 }
@@ -197,7 +215,7 @@ function AfterBulkUnkill({ env, keys, severalKills }: { env: string; keys: strin
           </span>
         </p>
       )}
-      <p class="small muted">A rollout that the kill aborted does not restart.</p>
+      <AbortedRollouts env={env} keys={keys} />
     </>
   );
 }

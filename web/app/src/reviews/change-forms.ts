@@ -63,6 +63,9 @@ export function scheduleOf(item: ChangedItemJson): ScheduleJson | undefined {
   return { name, flag, rule, action, ...target, cron, timezone: zone, start, end, land, metadata };
 }
 
+/** isResume reports whether an item resumes a held request or promotion, whose ID is then its key. */
+export const isResume = (item: ChangedItemJson): boolean => item.verb === "change.resume";
+
 /** routeOf returns the route that an item saves. */
 export const routeOf = (item: ChangedItemJson): RouteJson | undefined =>
   item.kind === "route" ? decodeRecord<RouteJson>(item.after) : undefined;

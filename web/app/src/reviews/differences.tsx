@@ -3,15 +3,16 @@ import { useMemo } from "preact/hooks";
 import type { ChangedItemJson, ItemWriteJson } from "../api/hoist/v1/change_pb";
 import { screen } from "../shared/address";
 import { decodeRecord, type Definition, type DefinitionKind, withoutRanges } from "../shared/diff";
+import { isResume } from "./change-forms";
 import { sortExistingFirst } from "./item-order";
-import { withLocalTimes } from "../shared/local-time";
+import { formatInstant, withLocalTimes } from "../shared/local-time";
 import { actorName, CodeText, When } from "../parts/basics";
 import { Diff } from "../parts/diff";
 import { Ladder } from "../rollouts/ladder";
 import { usePaged } from "../parts/paged";
 import { describeDetail, describePlanTarget } from "../rollouts/plan-lines";
 import { describeStoredSchedule } from "./schedule-text";
-import { flags } from "../server/store";
+import { flags, reviews } from "../server/store";
 import { KilledBy } from "../flags/switch-actions";
 import { ExperimentVerdict } from "../experiments/experiment-verdict";
 
@@ -136,6 +137,22 @@ function Differences({ item, env, linked = true, compared }: Options & { item: C
   );
 }
 
+/** ResumedRequest shows the item that resumes another request. Only an open request is cached with its title and its time. */
+function ResumedRequest({ item, env, linked = true }: Options & { item: ChangedItemJson }) {
+  const request = reviews.value.find((change) => change.id === item.key);
+  const title = request?.title || "Change request";
+  const start = request?.scheduledAt ?? request?.startAt;
+  return (
+    <article class="change" aria-label={`Resume of ${title}`}>
+      <header>
+        <h3>{linked ? <a href={screen({ env, review: item.key })}>{title}</a> : title}</h3>
+        <span class="tag">request</span>
+      </header>
+      <p>It is resumed{start && `, so it can run from ${formatInstant(start)}`}.</p>
+    </article>
+  );
+}
+
 const pageSize = 50;
 
 /** ItemList shows the items in pages, because a promotion can have thousands. */
@@ -143,9 +160,10 @@ export function ItemList({ items, ...options }: Options & { items: ChangedItemJs
   const { shown, showMore } = usePaged(items.length > pageSize ? sortExistingFirst(items) : items, pageSize);
   return (
     <>
-      {shown.map((item, i) => (
-        <Differences key={`${i} ${item.kind} ${item.key}`} item={item} {...options} />
-      ))}
+      {shown.map((item, i) => {
+        const Item = isResume(item) ? ResumedRequest : Differences;
+        return <Item key={`${i} ${item.kind} ${item.key}`} item={item} {...options} />;
+      })}
       {showMore}
     </>
   );

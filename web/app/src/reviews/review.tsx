@@ -5,11 +5,11 @@ import type { ChangedItemJson, ChangeEventJson, ChangeJson } from "../api/hoist/
 import type { FlagJson } from "../api/hoist/v1/flag_pb";
 import type { PromotionJson } from "../api/hoist/v1/promotion_pb";
 import { href, navigate, query, screen } from "../shared/address";
-import { flagOf, proposedRollout, scheduleOf } from "./change-forms";
+import { flagOf, isResume, proposedRollout, scheduleOf } from "./change-forms";
 import { decodeRecord } from "../shared/diff";
 import { same } from "../flags/draft";
 import { withFlagNames } from "../shared/effect-text";
-import { listNames } from "../shared/format";
+import { counted, listNames } from "../shared/format";
 import { useLoaded } from "../server/loaded";
 import { formatInstant } from "../shared/local-time";
 import { plannedChanges } from "../flags/planned";
@@ -137,7 +137,7 @@ function Activity({ change }: { change: ChangeJson }) {
                 `${e.to === "FAILED" ? "Failed" : "Applied"} at the scheduled time`
               ) : (
                 <>
-                  <b>{actorName(e.actor)}</b> {describeAction(e)}
+                  <b>{e.actor?.kind === "system" ? "hoist" : actorName(e.actor)}</b> {describeAction(e)}
                 </>
               )}
             </p>
@@ -217,13 +217,15 @@ function ReviewDetails({ change, promotion, reload }: { change: ChangeJson; prom
     setAcknowledged(true);
   };
   const items = change.items ?? [];
-  const nameOf = (item: ChangedItemJson) => (item.kind === "change" ? "a held request" : flagOf(item) || item.key || "");
-  const keys = [...new Set(items.filter((item) => item.kind !== "environment").map(nameOf))];
+  const resumed = items.filter(isResume).length;
+  const written = items.filter((item) => item.kind !== "environment" && !isResume(item));
+  const keys = [...new Set(written.map((item) => flagOf(item) || item.key || ""))];
   const open = allows(change, "cancel");
-  const verb =
-    change.kind === "review"
-      ? "used emergency access to change"
-      : `${open ? "proposes" : "proposed"} to ${promotion ? "promote" : "change"}`;
+  const verb = change.kind === "review" ? "used emergency access" : open ? "proposes" : "proposed";
+  const actions = [
+    (keys.length > 0 || resumed === 0) && `${promotion ? "promote" : "change"} ${listNames(keys) || "items"}`,
+    resumed > 0 && `resume ${counted(resumed, "held request")}`,
+  ].filter(Boolean);
   const failures = open ? failedBefore(warningsOf(change)) : [];
   const warnings = open
     ? [
@@ -246,7 +248,7 @@ function ReviewDetails({ change, promotion, reload }: { change: ChangeJson; prom
         <div>
           <h1>{change.title || "Untitled change request"}</h1>
           <p>
-            {actorName(change.author)} {verb} {listNames(keys) || "items"} {direction} {change.environment}.{" "}
+            {actorName(change.author)} {verb} to {actions.join(" and to ")} {direction} {change.environment}.{" "}
             {change.revertedPromotionId && <a href={screen({ review: change.revertedPromotionId })}>View the promotion</a>}
           </p>
           {Boolean(change.triggeredBy?.length) && <p>Its pipeline was triggered by {change.triggeredBy?.join(", ")}.</p>}

@@ -223,7 +223,12 @@ func (s *story) liftMasks() {
 	for _, mask := range slices.Sorted(maps.Keys(s.masks)) {
 		verb, flag, _ := strings.Cut(mask, " ")
 		s.step = "the end of a " + verb
-		s.mustSucceed("flag", map[string]string{"kill": "unkill", "disable": "enable"}[verb], flag)
+		args := []string{"flag", map[string]string{"kill": "unkill", "disable": "enable"}[verb], flag}
+		if s.random.IntN(4) == 0 {
+			args = append(args, "--resume", "--yes")
+			s.chooseRelease(search)
+		}
+		s.mustSucceed(args...)
 		delete(s.masks, mask)
 	}
 }

@@ -1,1 +1,1 @@
-import"./chunk-IFG3IE3F.js";
+import"./chunk-F6DSIQYM.js";

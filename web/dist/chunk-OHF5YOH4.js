@@ -1,1 +1,0 @@
-import{Ob as t,Pb as r,mb as n,sf as g,ud as f,vf as a}from"./chunk-IFG3IE3F.js";function u({env:o,flag:i}){let l=n.value.get(o)?.get(i);return!l||l.flag?.kind==="config"?null:l.killed?t(a,{env:o,flag:l.flag}):t(f,{verb:"flag.kill",env:o,of:l.flag,class:"btn danger",label:`Kill ${i}`,onClick:()=>g(o,[i]),children:[t(r,{name:"stop"}),"Kill"]})}export{u as a};

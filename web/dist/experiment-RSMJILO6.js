@@ -1,1 +1,0 @@
-import{b as o,c as r}from"./chunk-QIRJZCQQ.js";import"./chunk-CK3WPOEF.js";import"./chunk-OHF5YOH4.js";import"./chunk-EVREDSIT.js";import"./chunk-RGQ5ED4E.js";import"./chunk-CPSEZKZG.js";import"./chunk-A2SNGHP2.js";import"./chunk-NVHBDLTB.js";import"./chunk-NFJPFV6E.js";import"./chunk-IFG3IE3F.js";export{r as Experiment,o as State};

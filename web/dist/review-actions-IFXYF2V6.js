@@ -1,1 +1,0 @@
-import{a as o,b as r}from"./chunk-6X4QUNUG.js";import"./chunk-ATEDTITN.js";import"./chunk-CPSEZKZG.js";import"./chunk-X352BONR.js";import"./chunk-LWOIVY6C.js";import"./chunk-A2SNGHP2.js";import"./chunk-NVHBDLTB.js";import"./chunk-NFJPFV6E.js";import"./chunk-IFG3IE3F.js";export{r as ReviewActions,o as confirmCancel};

@@ -1,1 +1,0 @@
-import{a as o,b as r,c as m}from"./chunk-X352BONR.js";import"./chunk-LWOIVY6C.js";import"./chunk-A2SNGHP2.js";import"./chunk-NVHBDLTB.js";import"./chunk-NFJPFV6E.js";import"./chunk-IFG3IE3F.js";export{o as editActions,r as editAlternative,m as unblockActions};

@@ -24,6 +24,11 @@ func (w *checkedWrite) underOverrides(state *fsm.State, put fsm.PutFlag) (fsm.Pu
 		if len(env.Overrides(put.Flag.Key)) == 0 || !mayLearnOfOverrides(w.Caller, put) {
 			return put, nil
 		}
+		if len(named) == 0 && !w.Options.GetConfirmed() { // a script that only repeats its write confirms that
+			if err := env.CheckNotRepeated(put, env); err != nil {
+				return put, withMoreDetail(err, "if you want that, confirm the write (--yes, or the header "+auth.HeaderConfirm+")")
+			}
+		}
 		return put, state.CheckTakesEffect(env, put, named, nil)
 	}
 	if !mayLearnOfOverrides(w.Caller, put) {

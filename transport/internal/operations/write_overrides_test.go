@@ -88,6 +88,9 @@ func (tr *editTranscript) perform(verb string, n []int) error {
 	case "request-stored":
 		_, err := tr.tryPut(dev, tr.storedFlag(dev, "pay"), &writeOptions{ChangeTitle: "edit"})
 		return err
+	case "put-stored", "put-confirmed":
+		_, err := tr.tryPut(dev, tr.storedFlag(dev, "pay"), &writeOptions{Confirmed: verb == "put-confirmed"})
+		return err
 	case "put-disabled":
 		flag := tr.storedFlag(dev, "pay")
 		flag.Enabled = false
@@ -315,6 +318,7 @@ func TestEditUnderOverride_AHiddenEditFails(t *testing.T) {
 		"an overtaken request":       "once 60 1; request 20; wait 2; apply ! hoist flag schedule delete; serves 60",
 		"the stored definition":      "once 60 1; request-stored; wait 2; request-stored ! hoist flag schedule delete; request 0; apply; serves 0",
 		"above a killed flag's cut":  "commit 0; once 60 1; wait 2; set 0; kill; commit 100 ! hoist flag schedule resume; unkill; serves 0",
+		"the same, written directly": "once 60 1; put-stored; wait 2; put-stored ! hoist flag schedule delete; put-confirmed; serves 60",
 		"an ambiguous plan":          "window 100 1 5; plan 20 3 ! a cut or a raise; plan 20 6; wait 7; serves 20",
 	})
 }

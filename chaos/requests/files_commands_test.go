@@ -50,6 +50,8 @@ var commandScripts = []string{
 		"route set-split shop a=50%,b=50%; route delete shop",
 	"flag disable other --change stop; change approve $ID --token $APPROVER; change apply $ID",
 	"flag disable other --change later; change schedule $ID --at 2099-01-01T00:00:00Z; change cancel $ID",
+	"flag set other --default b --change launch --start-at 2099-01-01T00:00:00Z; flag kill other --reason errors; " +
+		"change resume $ID --yes; change cancel $ID; flag unkill other",
 	"flag set other --default b -e $SOURCE; promotion create $SOURCE $TARGET --flag other --validate --force; " +
 		"promotion approve $ID --token $APPROVER; promotion execute $ID; promotion rollback $ID --comment errors",
 	"flag set other --default b -e $SOURCE; promotion create $SOURCE $TARGET --flag other --validate --force; " +

@@ -271,9 +271,11 @@ func TestMergeFiles_DisablesAFlagWithoutRepeatingItsRevertedRaise(t *testing.T) 
 	p.applyFiles("f 50%", drift.Options{})
 	p.mustApply(fsm.Restore{Scope: staging, Object: model.ObjectFlag, Key: "f", Revision: revision})
 	for range 2 {
-		p.applyFiles("f 50% disabled", drift.Options{})
+		require.Empty(t, p.applyFiles("f 50% disabled", drift.Options{}))
 		require.Equal(t, "0 0 0", p.servedByPlan())
 	}
+	p.applyFiles("f 50%", drift.Options{})
+	require.Equal(t, "0 0 0", p.servedByPlan(), "a commit that enables the flag repeats the reverted edit")
 	p.mustApply(fsm.SetEnabled{Scope: staging, Key: "f", Enabled: true})
 	require.Equal(t, "10 10 10", p.servedByPlan())
 }

@@ -103,6 +103,11 @@ func (tr *editTranscript) perform(verb string, n []int) error {
 		files.ExportMarks = []*hoistv1.ExportMark{{Epoch: tr.state().Epoch(), Tenant: dev.Tenant, Environment: dev.Environment,
 			Revision: tr.state().Index(), Items: []string{"flag/pay"}}}
 		return tr.commit(files)
+	case "commit-staff":
+		flag := tr.payAt(n[0])
+		staff := evaluator.Clause{Attribute: "plan", Operator: evaluator.OpIn, Values: []evaluator.Value{evaluator.String("staff")}}
+		flag.Rules = []evaluator.Rule{{ID: "staff", If: []evaluator.Clause{staff}, Then: evaluator.Serve{Variant: "on"}}}
+		return tr.commit(manifestOfFlags(flag))
 	case "commit-two":
 		return tr.commit(manifestOfFlags(tr.payAt(n[0]), flagServing(tr.t, "other", "on")))
 	case "commit-disabled":
@@ -333,6 +338,18 @@ func TestEditUnderOverride_ADisabledDefinitionReleasesNothing(t *testing.T) {
 		"a reduction":      enabled + "commit-disabled 10; serves 10",
 		"unchanged":        enabled + "commit-disabled 20; serves 20",
 		"by a command":     enabled + "set 60; serves 60",
+	})
+}
+
+func TestEditUnderOverride_AnEnableForFewUsersReleasesNoSchedule(t *testing.T) {
+	t.Parallel()
+	const disabled = "commit 0; once 60 1; wait 2; commit-disabled 0; "
+	runEditTranscripts(t, fsm.StateVersion, map[string]string{
+		"for fewer users":     disabled + "commit-staff 0 ! enable the flag without other edits; serves 0",
+		"without other edits": disabled + "commit 0; serves 60",
+		"for as many users":   disabled + "commit-staff 60; serves 60",
+		"for more users":      disabled + "commit-staff 80; serves 80",
+		"after its deletion":  disabled + "unschedule; commit-staff 0; serves 0",
 	})
 }
 

@@ -1,1 +1,1 @@
-import"./chunk-F6DSIQYM.js";
+import"./chunk-WXGSYGWB.js";

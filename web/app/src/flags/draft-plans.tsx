@@ -5,30 +5,10 @@ import { describeWarning } from "../server/problems";
 import { type Draft, keepDraft } from "./draft";
 import { onlyEnablesNow } from "./draft-save";
 import { plannedChangesOf } from "./planned-labels";
+import { ResumeChoice } from "./resume-choice";
 
 /** isPlanChoice reports whether a warning names plans that the author can either keep or hold. */
 export const isPlanChoice = ({ code }: ProblemJson): boolean => code === "holds-plans" || code === "keeps-plans";
-
-/** isAboutResume reports whether a warning describes the plans that a write resumes. */
-export const isAboutResume = ({ code }: ProblemJson): boolean => code === "resumed" || code === "overdue-steps";
-
-interface ResumeProps {
-  value: boolean;
-  change: (value: boolean) => void;
-  /** The warnings of the dry run. */
-  warnings: ProblemJson[];
-}
-
-/** ResumeChoice offers to resume the held plans in the write that ends their stop. */
-export const ResumeChoice = ({ value, change, warnings }: ResumeProps) => (
-  <CheckField
-    id="resume-plans"
-    label="Also resume the held plans"
-    hint={value ? warnings.filter(isAboutResume).map(describeWarning).join(" ") : "A plan stays held if another stop holds it too."}
-    value={value}
-    change={change}
-  />
-);
 
 export function DraftPlans({ env, draft, warnings }: { env: string; draft: Draft; warnings: ProblemJson[] }) {
   const { key = "" } = draft.flag;

@@ -7,7 +7,7 @@ import { actorName, Fact, Icon, When } from "../parts/basics";
 import { causeText, openDialog } from "../parts/dialog";
 import { LoadState } from "../parts/load-state";
 import { PagedNames } from "../parts/paged";
-import { ResumeChoice } from "./draft-plans";
+import { ResumeChoice } from "./resume-choice";
 import { plannedChangesOf, PlannedList } from "./planned-labels";
 import { asSentence, describeWarning, warningsOf } from "../server/problems";
 import { actionLabel, riskOf } from "../shared/risk";

@@ -21,7 +21,8 @@ import { affectedText, Impact, useImpactPreview } from "../reviews/impact";
 import { EditedRequestFields } from "../reviews/edited-request";
 import { cancelsRequest, dryRunDraft, timingProblem } from "./draft-save";
 import { GuardField, GuardNotice } from "./draft-guard";
-import { DraftPlans, isAboutResume, isPlanChoice } from "./draft-plans";
+import { DraftPlans, isPlanChoice } from "./draft-plans";
+import { isAboutResume } from "./resume-choice";
 import { ReachNotice } from "./draft-reach";
 import { DraftTiming } from "./draft-timing";
 

@@ -1,1 +1,0 @@
-import{Ob as t,Pb as r,mb as n,tf as g,ud as f,wf as a}from"./chunk-F6DSIQYM.js";function u({env:o,flag:i}){let l=n.value.get(o)?.get(i);return!l||l.flag?.kind==="config"?null:l.killed?t(a,{env:o,flag:l.flag}):t(f,{verb:"flag.kill",env:o,of:l.flag,class:"btn danger",label:`Kill ${i}`,onClick:()=>g(o,[i]),children:[t(r,{name:"stop"}),"Kill"]})}export{u as a};

@@ -1,1 +1,0 @@
-import{b as o,c as r}from"./chunk-7RNY2B6P.js";import"./chunk-I3NZ76NA.js";import"./chunk-FQ7WXO3P.js";import"./chunk-XJ7G2E2O.js";import"./chunk-ZAMI5YPS.js";import"./chunk-XEDSU6WW.js";import"./chunk-TQXODREP.js";import"./chunk-NVHBDLTB.js";import"./chunk-DPIYXDHZ.js";import"./chunk-F6DSIQYM.js";export{r as Experiment,o as State};

@@ -1,1 +1,0 @@
-import{a as o,b as r}from"./chunk-Z3EBR4ZP.js";import"./chunk-IFGIURQV.js";import"./chunk-XEDSU6WW.js";import"./chunk-OKVECZWI.js";import"./chunk-4Q4RMNL6.js";import"./chunk-TQXODREP.js";import"./chunk-NVHBDLTB.js";import"./chunk-DPIYXDHZ.js";import"./chunk-F6DSIQYM.js";export{r as ReviewActions,o as confirmCancel};

@@ -1,1 +1,0 @@
-import{a as o,b as r,c as m}from"./chunk-OKVECZWI.js";import"./chunk-4Q4RMNL6.js";import"./chunk-TQXODREP.js";import"./chunk-NVHBDLTB.js";import"./chunk-DPIYXDHZ.js";import"./chunk-F6DSIQYM.js";export{o as editActions,r as editAlternative,m as unblockActions};

@@ -101,8 +101,9 @@ func TestKeyring_RotatesKeyUnderWrites(t *testing.T) {
 	writing.Wait()
 
 	// A restart finds the new key, although its configuration still has the old one.
+	// It keeps its address, because Raft 1.7.3 reads a peer's ID without a lock while the address changes, which the race detector reports.
 	again := configs[2]
-	again.Store = fsm.NewStore()
+	again.Store, again.PeerAddr = fsm.NewStore(), nodes[2].Status().PeerAddr
 	require.NoError(t, nodes[2].Close())
 	n, err := cluster.Open(t.Context(), again)
 	require.NoError(t, err)

@@ -26,7 +26,7 @@ type Context struct {
 
 // NewContext returns a context with the given attributes, which may be in any order. If a name is repeated, the last value wins.
 func NewContext(key string, attributes ...Attribute) *Context {
-	c := &Context{TargetingKey: key, Attributes: Object(attributes).Fields()}
+	c := &Context{TargetingKey: key, Attributes: sortedFields(attributes)}
 	// A non-empty key takes precedence over an attribute named targetingKey.
 	if i, ok := slices.BinarySearchFunc(c.Attributes, targetingKey, compareName); ok && key != "" {
 		c.Attributes = slices.Delete(c.Attributes, i, i+1)

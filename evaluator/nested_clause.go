@@ -38,7 +38,7 @@ func (c Clause) Equal(o Clause) bool {
 
 // groupHolds evaluates any and all. any stops at the first true clause, and all at the first false one.
 func (ev *evaluation) groupHolds(c *clause, depth, level int) bool {
-	inner := evaluation{snapshot: ev.snapshot, context: ev.context, key: ev.key, visits: ev.visits, onPrerequisite: ev.onPrerequisite}
+	inner := evaluation{snapshot: ev.snapshot, context: ev.context, key: ev.key, visits: ev.visits, reached: ev.reached}
 	decisive := c.operator == OpAny
 	holds := !decisive
 	for i := 0; i < len(c.relation.clauses) && holds != decisive; i++ {

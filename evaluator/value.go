@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"math"
 	"slices"
+	"strings"
 )
 
 // ValueKind is the JSON kind of a Value.
@@ -69,18 +70,26 @@ func Number(f float64) Value {
 
 // Object returns an object with the given fields, sorted by name. If a name is repeated, the last value wins.
 func Object(members []Attribute) Value {
-	sorted := slices.Clone(members)
-	slices.SortStableFunc(sorted, byName)
-	kept := sorted[:0]
-	for i, m := range sorted {
-		if i+1 < len(sorted) && sorted[i+1].Name == m.Name {
-			continue
-		}
-		kept = append(kept, m)
-	}
-	v := Value{kind: KindObject, ref: &composite{fields: kept}}
+	v := Value{kind: KindObject, ref: &composite{fields: sortedFields(members)}}
 	v.text = string(v.AppendJSON(nil))
 	return v
+}
+
+// sortedFields returns a copy of fields that is sorted by name, and has only the last value of a repeated name.
+func sortedFields(fields []Attribute) []Attribute {
+	// Sorting positions moves one word for each field instead of seven. For the usual number of fields, they stay on the stack.
+	order := make([]int, 0, 16)
+	for i := range fields {
+		order = append(order, i)
+	}
+	slices.SortStableFunc(order, func(a, b int) int { return strings.Compare(fields[a].Name, fields[b].Name) })
+	sorted := make([]Attribute, 0, len(fields))
+	for n, i := range order {
+		if n+1 == len(order) || fields[order[n+1]].Name != fields[i].Name {
+			sorted = append(sorted, fields[i])
+		}
+	}
+	return sorted
 }
 
 // List returns a list. Lists occur in contexts and inside objects; no flag serves one.

@@ -15,7 +15,7 @@ import (
 // A value is converted as encoding/json would encode it: nil is an absent attribute, a time.Time is an RFC 3339 string, a slice is a
 // list, and a map or struct is an object. Integers are never rounded. Convert once per request, and reuse the result for every flag.
 func ContextFrom(attributes map[string]any) (*evaluator.Context, error) {
-	converted := make([]evaluator.Attribute, 0, len(attributes))
+	converted := make([]evaluator.Attribute, 0, 8) // a constant capacity stays on the stack, and NewContext makes a copy
 	var key string
 	for name, v := range attributes {
 		value, err := valueOf(v)

@@ -50,62 +50,61 @@ type Exposure struct {
 
 // Bool evaluates a boolean flag for evalContext, which may be nil. It returns defaultValue if the evaluation fails or yields no value.
 func (c *Client) Bool(key string, defaultValue bool, evalContext *evaluator.Context) bool {
-	return get(c, key, defaultValue, evalContext, asBool).Value
+	return get(c, key, defaultValue, evalContext, asBool, nil)
 }
 
 // String evaluates a string flag. It returns defaultValue if the evaluation fails or yields no value.
 func (c *Client) String(key, defaultValue string, evalContext *evaluator.Context) string {
-	return get(c, key, defaultValue, evalContext, asString).Value
+	return get(c, key, defaultValue, evalContext, asString, nil)
 }
 
 // Int evaluates a number flag. It returns defaultValue if the evaluation fails or does not yield an integer.
 func (c *Client) Int(key string, defaultValue int64, evalContext *evaluator.Context) int64 {
-	return get(c, key, defaultValue, evalContext, asInt).Value
+	return get(c, key, defaultValue, evalContext, asInt, nil)
 }
 
 // Float evaluates a number flag. It returns defaultValue if the evaluation fails or yields no value.
 func (c *Client) Float(key string, defaultValue float64, evalContext *evaluator.Context) float64 {
-	return get(c, key, defaultValue, evalContext, asFloat).Value
+	return get(c, key, defaultValue, evalContext, asFloat, nil)
 }
 
 // Object evaluates an object flag. It returns defaultValue if the evaluation fails or yields no value.
 func (c *Client) Object(key string, defaultValue evaluator.Value, evalContext *evaluator.Context) evaluator.Value {
-	return get(c, key, defaultValue, evalContext, asObject).Value
+	return get(c, key, defaultValue, evalContext, asObject, nil)
 }
 
 // ObjectAs evaluates an object flag, and decodes its value into a new T as encoding/json does. It returns defaultValue if the evaluation
-// fails
-// or yields no value. A value that does not fit T is a type mismatch.
+// fails or yields no value. A value that does not fit T is a type mismatch.
 func ObjectAs[T any](c *Client, key string, defaultValue T, evalContext *evaluator.Context) T {
 	return get(c, key, defaultValue, evalContext, func(v evaluator.Value) (decoded T, ok bool) {
 		ok = v.Kind() == evaluator.KindObject && json.Unmarshal(v.AppendJSON(nil), &decoded) == nil
 		return decoded, ok
-	}).Value
+	}, nil)
 }
 
 // BoolDetails is like Bool but returns the evaluation details.
 func (c *Client) BoolDetails(key string, defaultValue bool, evalContext *evaluator.Context) Details[bool] {
-	return withAge(c, get(c, key, defaultValue, evalContext, asBool))
+	return getDetails(c, key, defaultValue, evalContext, asBool)
 }
 
 // StringDetails is like String but returns the evaluation details.
 func (c *Client) StringDetails(key, defaultValue string, evalContext *evaluator.Context) Details[string] {
-	return withAge(c, get(c, key, defaultValue, evalContext, asString))
+	return getDetails(c, key, defaultValue, evalContext, asString)
 }
 
 // IntDetails is like Int but returns the evaluation details.
 func (c *Client) IntDetails(key string, defaultValue int64, evalContext *evaluator.Context) Details[int64] {
-	return withAge(c, get(c, key, defaultValue, evalContext, asInt))
+	return getDetails(c, key, defaultValue, evalContext, asInt)
 }
 
 // FloatDetails is like Float but returns the evaluation details.
 func (c *Client) FloatDetails(key string, defaultValue float64, evalContext *evaluator.Context) Details[float64] {
-	return withAge(c, get(c, key, defaultValue, evalContext, asFloat))
+	return getDetails(c, key, defaultValue, evalContext, asFloat)
 }
 
 // ObjectDetails is like Object but returns the evaluation details.
 func (c *Client) ObjectDetails(key string, defaultValue evaluator.Value, evalContext *evaluator.Context) Details[evaluator.Value] {
-	return withAge(c, get(c, key, defaultValue, evalContext, asObject))
+	return getDetails(c, key, defaultValue, evalContext, asObject)
 }
 
 // Error messages are constants, so that a failed evaluation does not allocate.
@@ -127,9 +126,12 @@ var (
 	resultStaleDefault = &evaluator.Result{Reason: evaluator.ReasonDefault}
 )
 
-// get evaluates a flag, converts its value to T with read, counts the call and calls the hooks. read reports false for a value of another
-// type. On any error, the result holds the caller's default.
-func get[T any](c *Client, key string, defaultValue T, evalContext *evaluator.Context, read func(evaluator.Value) (T, bool)) Details[T] {
+// reader converts a flag's value to T. It reports false for a value of another type.
+type reader[T any] func(evaluator.Value) (T, bool)
+
+// get evaluates a flag, counts the call and calls the hooks. On any error, it returns the caller's default. Unless details is nil, it
+// receives all but the age of the data.
+func get[T any](c *Client, key string, defaultValue T, evalContext *evaluator.Context, read reader[T], details *Details[T]) T {
 	c = c.orEmpty()
 	if evalContext == nil {
 		evalContext = &c.emptyContext
@@ -140,53 +142,72 @@ func get[T any](c *Client, key string, defaultValue T, evalContext *evaluator.Co
 	s := c.evaluated.Snapshot()
 	flag, _, known := s.Flag(key)
 	r, evaluated := c.evaluate(s, flag, evalContext)
-	value, variant, typed := defaultValue, r.Variant, true
+	value := defaultValue
 	if r.HasValue {
-		if value, typed = read(r.Value); !typed {
-			value, variant = defaultValue, ""
+		if typed, ok := read(r.Value); ok {
+			value = typed
+		} else {
+			r = &evaluator.Result{Reason: evaluator.ReasonError, ErrorCode: evaluator.ErrorTypeMismatch, RuleID: r.RuleID, Label: r.Label}
 		}
 	}
 	if known {
-		c.counter.Evaluated(flag, variant, evalContext)
+		c.counter.Evaluated(flag, r.Variant, evalContext)
 	} else if r != resultNotReady {
 		c.counter.Unknown(key, evalContext)
 	}
-	d := Details[T]{
-		Key: key, Value: value, Variant: variant, Reason: r.Reason, RuleID: r.RuleID,
-		Label: r.Label, ErrorCode: r.ErrorCode, Revision: s.Revision(),
-	}
-	if evaluated {
-		d.Metadata = flag.Metadata()
-	}
-	if !typed {
-		d.Reason, d.ErrorCode = evaluator.ReasonError, evaluator.ErrorTypeMismatch
-	}
-	if d.ErrorCode != "" {
-		d.Detail = errorDetail(d.ErrorCode)
-		if r == resultNotFound && c.isUnreadable(key) { // that was logged when the flag arrived
-			d.Detail = detailUnreadable
-		} else if r != resultNotReady && r != resultStaleError { // the stream's failure is logged instead
-			c.warnings.evaluationFailed(key, d.ErrorCode, d.Detail)
-		}
+	var detail string
+	if r.ErrorCode != "" {
+		detail = c.reportError(key, r)
 	} else if evaluated { // after an error the user got the caller's default, not a variant
-		c.events.Exposed(flag, r, evalContext)
-		if c.request != nil {
-			c.assignRequest(s, flag, r, evalContext)
-		} else if strings.HasSuffix(r.Label, counter.CountedSuffix) {
-			c.reports.Requests().EvaluatedOutside(flag, r)
-		}
+		c.recordExposure(s, flag, r, evalContext)
 	}
 	for _, hook := range c.hooks {
-		e := Exposure{
-			Key: key, Context: evalContext, Variant: d.Variant, Reason: d.Reason, RuleID: d.RuleID,
-			Label: d.Label, ErrorCode: d.ErrorCode, Revision: d.Revision,
-		}
-		if typed {
-			e.Value = r.Value
-		}
-		hook(e)
+		hook(Exposure{
+			Key: key, Context: evalContext, Value: r.Value, Variant: r.Variant, Reason: r.Reason, RuleID: r.RuleID,
+			Label: r.Label, ErrorCode: r.ErrorCode, Revision: s.Revision(),
+		})
 	}
+	if details != nil {
+		*details = Details[T]{
+			Key: key, Value: value, Variant: r.Variant, Reason: r.Reason, RuleID: r.RuleID,
+			Label: r.Label, ErrorCode: r.ErrorCode, Detail: detail, Revision: s.Revision(),
+		}
+		if evaluated {
+			details.Metadata = flag.Metadata()
+		}
+	}
+	return value
+}
+
+// getDetails is like get but returns the evaluation details.
+func getDetails[T any](c *Client, key string, defaultValue T, evalContext *evaluator.Context, read reader[T]) (d Details[T]) {
+	get(c, key, defaultValue, evalContext, read, &d)
+	status := c.Status()
+	d.Age = status.Age()
+	d.Stale = c == nil || c.staleAtAge(status, d.Age)
 	return d
+}
+
+// recordExposure tells experiments and rollouts that the user was served r.
+func (c *Client) recordExposure(s *evaluator.Snapshot, flag *evaluator.Compiled, r *evaluator.Result, evalContext *evaluator.Context) {
+	c.events.Exposed(flag, r, evalContext)
+	if c.request != nil {
+		c.assignRequest(s, flag, r, evalContext)
+	} else if strings.HasSuffix(r.Label, counter.CountedSuffix) {
+		c.reports.Requests().EvaluatedOutside(flag, r)
+	}
+}
+
+// reportError returns the message for the error of r, and logs it unless its cause is logged elsewhere.
+func (c *Client) reportError(key string, r *evaluator.Result) string {
+	if r == resultNotFound && c.isUnreadable(key) { // that was logged when the flag arrived
+		return detailUnreadable
+	}
+	detail := errorDetail(r.ErrorCode)
+	if r != resultNotReady && r != resultStaleError { // the stream's failure is logged instead
+		c.warnings.evaluationFailed(key, r.ErrorCode, detail)
+	}
+	return detail
 }
 
 // evaluate returns a shared result, and whether it comes from the flag's definition. flag is nil for an unknown key.
@@ -230,13 +251,6 @@ func errorDetail(code evaluator.ErrorCode) string {
 	default:
 		return detailContext
 	}
-}
-
-// withAge sets the Age and Stale fields of d.
-func withAge[T any](c *Client, d Details[T]) Details[T] {
-	status := c.Status()
-	d.Age, d.Stale = status.Age(), c == nil || c.stale(status)
-	return d
 }
 
 func asBool(v evaluator.Value) (bool, bool) { return v.AsBool(), v.Kind() == evaluator.KindBool }

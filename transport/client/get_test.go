@@ -87,6 +87,7 @@ func TestHooks_ObserveEveryEvaluation(t *testing.T) {
 
 func TestGetters_DoNotAllocate(t *testing.T) {
 	c := newClientWithSampleFlags(t).CountInto(&counter.Counter{})
+	c.QueueEvents()
 	for name, request := range map[string]func(){
 		"bool":    func() { c.Bool("rule", false, proPlanUser) },
 		"string":  func() { c.String("text", "", proPlanUser) },

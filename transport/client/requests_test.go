@@ -373,6 +373,33 @@ func TestWithContext_DoesNotAllocateOutsideRequest(t *testing.T) {
 	require.Empty(t, c.takeCounts())
 }
 
+func TestGetters_BoundAllocationsDuringRollout(t *testing.T) {
+	c := newCanaryClient(t, countedLabel)
+	c.QueueEvents()
+	require.NoError(t, c.CountRequest(t.Context(), func(ctx context.Context) error {
+		for name, tc := range map[string]struct {
+			call  func()
+			limit float64
+		}{
+			"reused context": {func() { c.Bool("canary", false, proPlanUser) }, 0},
+			"WithContext":    {func() { c.evaluateIn(ctx) }, 1},
+			"NewContext": {func() {
+				c.Bool("canary", false, evaluator.NewContext("ann",
+					evaluator.Attribute{Name: "plan", Value: evaluator.String("pro")},
+					evaluator.Attribute{Name: "age", Value: evaluator.Number(30)}))
+			}, 2},
+			"ContextFrom": {func() {
+				user, _ := client.ContextFrom(map[string]any{"targetingKey": "ann", "plan": "pro", "country": "NL", "age": 30, "beta": true})
+				c.Bool("canary", false, user)
+			}, 2},
+		} {
+			assert.LessOrEqual(t, testing.AllocsPerRun(100, tc.call), tc.limit, name)
+		}
+		return nil
+	}))
+	require.NotEmpty(t, c.takeCounts(), "the rollout counts the request")
+}
+
 // BenchmarkMiddleware reports the throughput of an HTTP server with the middleware, relative to the same server without it. The client
 // pipelines its requests, so nearly all the time is the server's. Short rounds alternate, and the median ratio is reported.
 func BenchmarkMiddleware(b *testing.B) {

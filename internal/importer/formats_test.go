@@ -66,7 +66,7 @@ func TestImport_ReadsEveryFileFormat(t *testing.T) {
 		})
 	}
 	_, err := systems["flagd"].Import([]byte(definitions+"\n---\n"+definitions), importer.Options{})
-	require.ErrorContains(t, err, "single document")
+	require.ErrorContains(t, err, "a second document begins here")
 }
 
 func TestImport_CompactsLargeFlags(t *testing.T) {

@@ -1,29 +1,43 @@
 package importer
 
 import (
+	"bytes"
 	"errors"
 	"fmt"
 	"path"
-	"regexp"
+	"reflect"
 	"slices"
 	"strings"
 
+	"github.com/go-json-experiment/json"
+	"go.yaml.in/yaml/v4"
+
 	"github.com/hoistflags/hoist/internal/format/charset"
+	"github.com/hoistflags/hoist/internal/manifest"
 )
 
 // kubernetesResource is a Kubernetes object. flagd and GO Feature Flag usually keep their files in such objects.
 type kubernetesResource struct {
-	APIVersion, Kind string
-	Metadata         struct{ Name, Namespace string }
-	Items            []kubernetesResource // of a list
-	Data             map[string]string    // of a ConfigMap
-	Spec             struct{ FlagSpec Raw }
+	APIVersion string `yaml:"apiVersion"`
+	Kind       string
+	node       *yaml.Node
+}
+
+// kubernetesContent holds the fields that the import reads from a FeatureFlag, a ConfigMap or a list.
+type kubernetesContent struct {
+	Metadata struct{ Name, Namespace string }
+	Items    []yaml.Node          // of a list
+	Data     map[string]yaml.Node // of a ConfigMap
+	Spec     struct {
+		FlagSpec yaml.Node `yaml:"flagSpec"`
+	}
 }
 
 // flagSource is a document with flags: a whole file, a FeatureFlag resource, or a file in a ConfigMap.
 type flagSource struct {
-	namespace, name, file string // of the resource; file is set for a ConfigMap only
-	data                  []byte
+	namespace, name, file string     // of the resource; file is set for a ConfigMap only
+	spec                  *yaml.Node // of a FeatureFlag
+	data                  []byte     // of a file
 }
 
 // path returns the full name that Options.Resource accepts: [NAMESPACE/]NAME[/FILE].
@@ -44,16 +58,9 @@ func sourcesIn(file []byte, selector string) ([]flagSource, error) {
 	case resources == nil:
 		return []flagSource{{data: file}}, nil
 	}
-	var featureFlags, files []flagSource
-	for _, r := range resources {
-		switch r.Kind {
-		case "FeatureFlag":
-			featureFlags = append(featureFlags, flagSource{r.Metadata.Namespace, r.Metadata.Name, "", r.Spec.FlagSpec})
-		case "ConfigMap":
-			for _, name := range Sorted(r.Data) {
-				files = append(files, flagSource{r.Metadata.Namespace, r.Metadata.Name, name, []byte(r.Data[name])})
-			}
-		}
+	featureFlags, files, err := candidatesIn(resources)
+	if err != nil {
+		return nil, err
 	}
 	all := slices.Concat(featureFlags, files)
 	if len(all) == 0 {
@@ -75,6 +82,33 @@ func sourcesIn(file []byte, selector string) ([]flagSource, error) {
 	return nil, fmt.Errorf("resource %q not found; --resource accepts %s", selector, formatPaths(all))
 }
 
+// candidatesIn returns the FeatureFlag resources and the files of the ConfigMaps. It does not look into resources of other kinds.
+func candidatesIn(resources []kubernetesResource) (featureFlags, files []flagSource, err error) {
+	for i := 0; i < len(resources); i++ { // a list adds its items
+		r := resources[i]
+		if r.Kind != "FeatureFlag" && r.Kind != "ConfigMap" && !strings.HasSuffix(r.Kind, "List") {
+			continue
+		}
+		var content kubernetesContent
+		if err := r.node.Load(&content, yaml.WithUniqueKeys(false)); err != nil {
+			return nil, nil, &manifest.SyntaxError{Line: r.node.Line, Message: "this is not a valid " + r.Kind + "; check it with kubectl"}
+		}
+		namespace, name := content.Metadata.Namespace, content.Metadata.Name
+		if r.Kind == "FeatureFlag" {
+			featureFlags = append(featureFlags, flagSource{namespace: namespace, name: name, spec: &content.Spec.FlagSpec})
+		}
+		for _, file := range Sorted(content.Data) {
+			files = append(files, flagSource{namespace: namespace, name: name, file: file, data: []byte(content.Data[file].Value)})
+		}
+		for i := range content.Items {
+			if item, ok := asResource(&content.Items[i]); ok {
+				resources = append(resources, item)
+			}
+		}
+	}
+	return featureFlags, files, nil
+}
+
 func formatPaths(sources []flagSource) string {
 	names := make([]string, len(sources))
 	for i, s := range sources {
@@ -83,36 +117,46 @@ func formatPaths(sources []flagSource) string {
 	return strings.Join(names, ", ")
 }
 
-var (
-	betweenDocuments = regexp.MustCompile(`(?m)^---(?:[ \t].*)?\r?$`)
-	noComment        = regexp.MustCompile(`(?m)^[ \t]*[^#\s]`)
-)
-
 // resourcesIn returns the Kubernetes objects in a file, or nil if it contains anything else.
 func resourcesIn(file []byte) (all []kubernetesResource) {
-	text := string(charset.Decode(file))
-	if !strings.Contains(text, "apiVersion") {
+	if file = charset.Decode(file); !bytes.Contains(file, []byte("apiVersion")) {
 		return nil
 	}
-	for _, part := range betweenDocuments.Split(text, -1) {
-		if !noComment.MatchString(part) {
-			continue
-		}
-		var r kubernetesResource
-		if data, err := asJSON([]byte(part), nil); err != nil || Decode(data, &r) != nil || r.APIVersion == "" {
+	roots, _ := manifest.Documents(file) // asJSON reports a syntax error, in the terms of JSON or YAML
+	for _, root := range roots {
+		r, ok := asResource(root)
+		if !ok {
 			return nil
 		}
-		all = append(append(all, r), r.Items...)
+		all = append(all, r)
 	}
 	return all
 }
 
+func asResource(n *yaml.Node) (kubernetesResource, bool) {
+	r := kubernetesResource{node: n}
+	err := n.Load(&r, yaml.WithUniqueKeys(false))
+	return r, err == nil && r.APIVersion != ""
+}
+
+// asJSON returns the document of the source. For schema, see System.Schema.
+func (s flagSource) asJSON(schema reflect.Type) ([]byte, error) {
+	if s.spec == nil {
+		return asJSON(s.data, schema)
+	}
+	value, err := manifest.NodeValue(s.spec, nil)
+	if err != nil {
+		return nil, err
+	}
+	return json.Marshal(withStringKeys(value))
+}
+
 // translate adds the flags and segments of the source to b. Errors name the resource.
 func (s flagSource) translate(b *Builder) error {
-	if s.data == nil && s.path() != "" {
+	if s.spec != nil && s.spec.IsZero() {
 		return &StructureError{"FeatureFlag " + s.path() + " has no spec.flagSpec"}
 	}
-	document, err := asJSON(s.data, b.system.Schema)
+	document, err := s.asJSON(b.system.Schema)
 	if err == nil {
 		err = b.system.Translate(b, document)
 	}

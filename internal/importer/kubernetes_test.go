@@ -2,6 +2,7 @@ package importer_test
 
 import (
 	"fmt"
+	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -40,6 +41,16 @@ func TestImport_SelectsKubernetesResources(t *testing.T) {
 		"broken file": {file: configMap, resource: "c.yaml", problem: "web/c.yaml: "},
 		"empty resource": {
 			file: services + "---\n{apiVersion: v1, kind: FeatureFlag, metadata: {name: old}}", problem: "old has no spec.flagSpec",
+		},
+		"foreign resources are not judged": {
+			file: "{apiVersion: v1, kind: Pod, data: [1], spec: {mode: 0400, a: 1, a: 2}}\n" + services + "---\n", keys: []string{"banner", "limit"},
+		},
+		"nor are the other items of a list": {
+			file: "apiVersion: v1\nkind: List\nitems:\n- {apiVersion: v1, kind: Pod, mode: 0400}\n- " + featureFlag("a", "b", "c")[4:],
+			keys: []string{"c"},
+		},
+		"an error names the line of the file": {
+			file: services + strings.Replace(featureFlag("a", "b", "c"), "a: 2", "a: 02", 1), problem: "a/b: line 6: 02 has a leading zero",
 		},
 		"no manifest": {file: flags("a"), resource: "web", problem: "leave out --resource"},
 	} {

@@ -1,7 +1,6 @@
 package manifest
 
 import (
-	"bytes"
 	"errors"
 	"fmt"
 	"reflect"
@@ -57,26 +56,13 @@ func Decode(data []byte, into any) error {
 	return nil
 }
 
-// parseFirstDocument parses the first document. It returns nil if there is none.
+// parseFirstDocument returns the first document that is not empty, or nil. Servers must still start with a file that has several.
 func parseFirstDocument(data []byte) (*yaml.Node, error) {
-	var document yaml.Node
-	err := yaml.Load(data, &document)
-	switch {
-	case err != nil && isBlank(data):
-		return nil, nil
-	case err != nil && strings.HasSuffix(err.Error(), "found multiple"): // the YAML library has no type for this error
-		// Earlier releases read only the first document of such a file, and servers must still start with it.
-		if err = yaml.NewDecoder(bytes.NewReader(data)).Decode(&document); err != nil {
-			return nil, &SyntaxError{Message: err.Error()}
-		}
-		return document.Content[0], nil
-	case err != nil:
-		line, _, why := Syntax(data, err)
-		return nil, &SyntaxError{Line: line, Message: why}
-	case document.Kind == yaml.DocumentNode:
-		return document.Content[0], nil
+	roots, err := Documents(data)
+	if len(roots) == 0 {
+		return nil, err
 	}
-	return &document, nil
+	return roots[0], nil
 }
 
 // Patterns of the YAML library's errors for fields and values that do not fit the Go type.

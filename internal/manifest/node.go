@@ -1,6 +1,7 @@
 package manifest
 
 import (
+	"fmt"
 	"math"
 	"regexp"
 	"strconv"
@@ -29,6 +30,11 @@ type jsonConverter struct {
 func (c *jsonConverter) reject(n *yaml.Node, at, code, format string, args ...any) {
 	c.failed = true
 	c.addError(nodePosition(n), c.object.name(), at, code, format, args...)
+}
+
+func (c *jsonConverter) warn(n *yaml.Node, at, code, format string, args ...any) {
+	c.findings = append(c.findings, Finding{File: c.file, Line: n.Line, Column: n.Column, Object: c.object.name(), Path: at, Rule: code,
+		Severity: SeverityWarning, Message: fmt.Sprintf(format, args...)})
 }
 
 // appendNode writes a node as JSON. An invalid node becomes null and conversion continues, so that one run reports every error.
@@ -85,6 +91,7 @@ func (c *jsonConverter) appendMapping(b []byte, n *yaml.Node, at string, depth i
 	if !c.expandMergeKeys(n, at, depth) {
 		return append(b, "null"...)
 	}
+	c.checkClauseNumbers(n, at)
 	b = append(b, '{')
 	lines := make(map[string]int, len(n.Content)/2)
 	for i := 0; i+1 < len(n.Content); i += 2 {
@@ -102,6 +109,7 @@ func (c *jsonConverter) appendMapping(b []byte, n *yaml.Node, at string, depth i
 			b = append(b, ',')
 		}
 		lines[key.Value] = key.Line
+		c.checkCommentedValue(key, value, fieldPath)
 		b = c.appendText(b, key, fieldPath)
 		b = append(b, ':')
 		b = c.appendNode(b, value, fieldPath, depth+1)
@@ -150,21 +158,7 @@ func (c *jsonConverter) appendNumber(b []byte, n *yaml.Node, at string) []byte {
 		return append(b, n.Value...)
 	}
 	plain := strings.TrimPrefix(strings.ReplaceAll(n.Value, "_", ""), "+")
-	i, err := strconv.ParseInt(plain, 0, 64)
-	// a string in YAML 1.2, and clauses accept both types
-	if strings.Contains(at, "/values/") && (strings.Contains(n.Value, "_") || strings.HasPrefix(strings.TrimLeft(n.Value, "+-"), "0b")) {
-		c.findings = append(c.findings, Finding{
-			File:     c.file,
-			Line:     n.Line,
-			Column:   n.Column,
-			Object:   c.object.name(),
-			Path:     at,
-			Severity: SeverityWarning,
-			Rule:     "yaml.number",
-			Message:  n.Value + " is read as a number; put it in quotes if it is text",
-		})
-	}
-	if err == nil {
+	if i, err := strconv.ParseInt(plain, 0, 64); err == nil {
 		return strconv.AppendInt(b, i, 10)
 	}
 	f, err := strconv.ParseFloat(plain, 64)

@@ -124,7 +124,7 @@ func (p *parser) parseSource(s Source) {
 		return
 	}
 	data := jsonAsYAML(s.Data)
-	loader, err := yaml.NewLoader(bytes.NewReader(data))
+	loader, err := NewLoader(data)
 	if err != nil {
 		p.reportSyntaxError(s, err)
 		return
@@ -277,6 +277,9 @@ func (p *parser) parseObject(o parsedObject) {
 	if err != nil && !errors.As(err, &problems) {
 		p.addError(o.position, o.name(), "", "decode", "%v", err)
 		return
+	}
+	if i := slices.IndexFunc(problems, func(one evaluator.Problem) bool { return one.Field == "/kind" }); i >= 0 {
+		problems = problems[i : i+1] // the kind decides which other fields are right
 	}
 	p.addProblems(o, SeverityError, problems)
 	if len(problems) > 0 || !p.addDefinition(o, flag, segment) {

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"encoding/json"
 	"errors"
+	"fmt"
 	"regexp"
 	"strings"
 	"unicode/utf8"
@@ -34,6 +35,15 @@ func Syntax(data []byte, err error) (line, column int, why string) {
 	if bytes.HasPrefix(bytes.TrimSpace(lines[0]), []byte("```")) {
 		return 1, 1, "this line is a Markdown code fence; remove it and the closing fence"
 	}
+	if at := one.Mark.Line; at >= 1 && at <= len(lines) && strings.Contains(why, "invalid Unicode character escape") {
+		if pair := surrogatePair.Find(lines[at-1]); pair != nil {
+			return at, one.Mark.Column, fmt.Sprintf(
+				"YAML has no surrogate pairs; replace %s with the character %s",
+				pair,
+				decodeEscape(pair),
+			)
+		}
+	}
 	for at := max(one.Mark.Line, 1); at <= min(one.Mark.Line+1, len(lines)); at++ {
 		if text := bytes.TrimLeft(lines[at-1], " "); bytes.HasPrefix(text, []byte("\t")) {
 			return at, len(lines[at-1]) - len(text) + 1, "a tab indents this line; YAML is indented with spaces"
@@ -52,8 +62,12 @@ func Syntax(data []byte, err error) (line, column int, why string) {
 	return one.Mark.Line, one.Mark.Column, "this is not YAML: " + strings.ReplaceAll(why, "\n", " ")
 }
 
-// escapePattern matches escaped backslashes and JSON surrogate pairs, which Python emits by default for characters above U+FFFF.
-var escapePattern = regexp.MustCompile(`\\\\|\\u[dD][89abAB][0-9a-fA-F]{2}\\u[dD][c-fC-F][0-9a-fA-F]{2}`)
+var (
+	// surrogatePair matches the JSON escape of a character above U+FFFF, which Python emits by default.
+	surrogatePair = regexp.MustCompile(`\\u[dD][89abAB][0-9a-fA-F]{2}\\u[dD][c-fC-F][0-9a-fA-F]{2}`)
+	// escapePattern also matches an escaped backslash, so that the text after it is not taken for a pair.
+	escapePattern = regexp.MustCompile(`\\\\|` + surrogatePair.String())
+)
 
 // yamlLineBreaks maps the characters that are ordinary in a JSON string, but line breaks to the YAML parser, to their escapes.
 var yamlLineBreaks = map[string]string{"\u0085": `\u0085`, "\u2028": `\u2028`, "\u2029": `\u2029`}
@@ -71,13 +85,16 @@ func jsonAsYAML(data []byte) []byte {
 	for raw, escaped := range yamlLineBreaks {
 		data = bytes.ReplaceAll(data, []byte(raw), []byte(escaped))
 	}
-	return escapePattern.ReplaceAllFunc(data, func(found []byte) []byte {
-		var text string
-		if len(found) == 2 || json.Unmarshal([]byte(`"`+string(found)+`"`), &text) != nil {
-			return found
-		}
-		return []byte(text)
-	})
+	return escapePattern.ReplaceAllFunc(data, decodeEscape)
+}
+
+// decodeEscape returns the character of a surrogate pair, and any other match of escapePattern unchanged.
+func decodeEscape(escape []byte) []byte {
+	var text string
+	if len(escape) == 2 || json.Unmarshal([]byte(`"`+string(escape)+`"`), &text) != nil {
+		return escape
+	}
+	return []byte(text)
 }
 
 // firstInvalidUTF8 returns the offset of the first byte that is not valid UTF-8, or -1.

@@ -1,11 +1,8 @@
 package manifest
 
 import (
-	"bytes"
 	"cmp"
-	"errors"
 	"fmt"
-	"io"
 	"reflect"
 	"regexp"
 	"strings"
@@ -26,12 +23,6 @@ func (e *SyntaxError) Error() string {
 	return fmt.Sprintf("line %d: %s", e.Line, e.Message)
 }
 
-// isBlank reports whether a file contains only whitespace and comments.
-func isBlank(data []byte) bool {
-	loader, err := yaml.NewLoader(bytes.NewReader(data))
-	return err == nil && errors.Is(loader.Load(new(yaml.Node)), io.EOF)
-}
-
 // Value parses one YAML or JSON document that is not a manifest, such as a plan, a definition or a context. Numbers and dates are
 // interpreted as in a manifest. The error is a *SyntaxError.
 func Value(data []byte) (any, error) { return ValueFor(data, nil) }
@@ -40,27 +31,26 @@ func Value(data []byte) (any, error) { return ValueFor(data, nil) }
 // into a string keeps its spelling (True, 1.10, 007), and one that is decoded into a bool may be yes, no, on or off.
 // With a nil schema, it equals Value.
 func ValueFor(data []byte, schema reflect.Type) (any, error) {
-	if err := checkMemoryForNodes(data); err != nil {
-		return nil, &SyntaxError{Message: err.Error()}
-	}
-	var root yaml.Node
-	var value any
-	data = jsonAsYAML(data)
-	err := yaml.Load(data, &root)
-	if err == nil {
-		if schema != nil {
-			root = *scalarRetagger{}.retag(&root, schema)
-		}
-		if syntaxErr := cmp.Or(findNonBreakingSpace(&root, false), normalizeNode(&root)); syntaxErr != nil {
-			return nil, syntaxErr
-		}
-		err = root.Load(&value, yaml.WithUniqueKeys(false)) // normalize has checked, and the library's check is quadratic
-	}
-	if err != nil && isBlank(data) {
+	roots, err := Documents(data)
+	switch {
+	case err != nil:
+		return nil, err
+	case len(roots) == 0:
 		return nil, &SyntaxError{Message: "the value is empty"}
+	case len(roots) > 1:
+		return nil, &SyntaxError{Line: roots[1].Line, Message: "a second document begins here; keep one, or remove the --- between them"}
 	}
-	if err != nil {
-		line, _, why := Syntax(data, err)
+	return NodeValue(roots[0], schema)
+}
+
+// NodeValue is [ValueFor] for a part of a document.
+func NodeValue(n *yaml.Node, schema reflect.Type) (value any, err error) {
+	n = scalarRetagger{}.retag(n, schema)
+	if syntaxErr := cmp.Or(findNonBreakingSpace(n, false), normalizeNode(n)); syntaxErr != nil {
+		return nil, syntaxErr
+	}
+	if err := n.Load(&value, yaml.WithUniqueKeys(false)); err != nil { // normalizeNode has checked, and the library's check is quadratic
+		line, _, why := Syntax(nil, err)
 		return nil, &SyntaxError{Line: line, Message: why}
 	}
 	return value, nil
@@ -77,6 +67,11 @@ func normalizeNode(n *yaml.Node) *SyntaxError {
 			if why := ambiguousNumberMessage(n.Value); why != "" {
 				return &SyntaxError{Line: n.Line, Message: why}
 			}
+		}
+	}
+	for _, value := range listItems(fieldValue(n, "values")) {
+		if why := roundedVersionMessage(n, value); why != "" {
+			return &SyntaxError{Line: value.Line, Message: why}
 		}
 	}
 	lines := map[string]int{}

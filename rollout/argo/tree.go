@@ -1,7 +1,6 @@
 package argo
 
 import (
-	"bytes"
 	"cmp"
 	"errors"
 	"fmt"
@@ -10,6 +9,8 @@ import (
 	"strings"
 
 	"go.yaml.in/yaml/v4"
+
+	"github.com/hoistflags/hoist/internal/manifest"
 )
 
 // FieldError is a conversion error at one field of a manifest.
@@ -162,7 +163,7 @@ func (f field) checkFields(known, pods []string) {
 
 // parseDocuments returns the documents of a YAML file that are mappings.
 func parseDocuments(data []byte) ([]*yaml.Node, error) {
-	loader, err := yaml.NewLoader(bytes.NewReader(data))
+	loader, err := manifest.NewLoader(data)
 	if err != nil {
 		return nil, err
 	}

@@ -1,7 +1,6 @@
 package cloudbees
 
 import (
-	"bytes"
 	"errors"
 	"fmt"
 	"io"
@@ -128,7 +127,7 @@ func (s scalar) isTrue() bool { return s.kind == boolScalar && strings.EqualFold
 // parse parses a file's single document. It returns false after a fatal finding.
 func (d *document) parse(data []byte) (node, bool) {
 	data = charset.Decode(data)
-	loader, err := yaml.NewLoader(bytes.NewReader(data), yaml.WithV4Defaults())
+	loader, err := manifest.NewLoader(data, yaml.WithV4Defaults())
 	if err != nil {
 		d.reject(position{}, "yaml", "the file cannot be read: %v", err)
 		return node{}, false

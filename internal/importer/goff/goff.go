@@ -25,6 +25,7 @@ type flag struct {
 	Targeting        []rule
 	DefaultRule      *rule
 	BucketingKey     string
+	Version          identifier // not imported; the type lets it be any scalar, such as 01
 	Disable          *bool
 	Metadata         map[string]importer.Value
 	Experimentation  struct{ Start, End *date }

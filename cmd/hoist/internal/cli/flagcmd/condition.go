@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"math"
+	"net"
 	"regexp"
 	"slices"
 	"strconv"
@@ -18,6 +19,7 @@ import (
 	"github.com/hoistflags/hoist/evaluator/stringop"
 	"github.com/hoistflags/hoist/fsm/definitions/lint"
 	"github.com/hoistflags/hoist/fsm/definitions/merge"
+	"github.com/hoistflags/hoist/internal/manifest"
 )
 
 const conditionExample = "--if 'plan in pro,team' --if 'app_version semver-gte 3.2.0' --if 'segment beta-testers'"
@@ -33,8 +35,6 @@ var (
 	// symbolPattern matches a comparison with a symbol, which needs no spaces.
 	symbolPattern = regexp.MustCompile(`^\s*((?i:not\s+)?[^\s=!<>~≤≥≠]+)\s*([=!<>~≤≥≠]+)(.*)$`)
 	datePattern   = regexp.MustCompile(`^\d{4}-\d\d-\d\d$`)
-	// roundedPattern matches versions that a number would turn into another version, as 3.10 into 3.1.
-	roundedPattern = regexp.MustCompile(`^\d+\.\d+0$`)
 	// thousandsPattern matches a number with thousands separators, which would be read as a list.
 	thousandsPattern = regexp.MustCompile(`^-?[1-9]\d{0,2}(,\d{3})+(\.\d+)?$`)
 	// dottedThousandsPattern matches a round number whose point may be a thousands separator, such as 1.500.
@@ -43,7 +43,7 @@ var (
 	compoundValuePattern = regexp.MustCompile(`[\s;*，、；]|^\d+(-|\.\.)\d+$|^[<>]=?\d|^\d+\+$|\d\.[xX]$|^\pL+([/+&]\pL+)+$`)
 	// symbolicValuePattern matches a value that may stand for something else: a missing value, a boolean, a variable or a percentage.
 	symbolicValuePattern = regexp.MustCompile(`^(None|[Yy]es|[Nn]o|\$\{?[A-Za-z_]\w*\}?|[\d.]+%)$`)
-	// minorVersionPattern matches the numbers of roundedPattern that are plausible versions whatever the attribute is called.
+	// minorVersionPattern matches numbers that end in a zero and are plausible versions whatever the attribute is called.
 	minorVersionPattern = regexp.MustCompile(`^[1-9]\d?\.[1-3]0$`)
 	// platformPattern matches an attribute that is named after an operating system, so that a number with a point is probably a version.
 	platformPattern = regexp.MustCompile(`^(?i:(i|ipad|mac|tv|watch)?os|android)$`)
@@ -182,9 +182,11 @@ func describeAmbiguity(clause evaluator.Clause, values []conditionValue, typed s
 		return "* repeats the character before it; for any text write .*, or put the pattern in double quotes to confirm it"
 	case operator == evaluator.OpIn && datePattern.MatchString(typed):
 		return typed + " is compared as a string; for the times of that day, use after and before"
+	case operator == evaluator.OpIn && !values[0].isQuoted && isAddress(clause.Attribute, values[0].text):
+		return fmt.Sprintf("%s is compared as a string; to match every notation of an address, use the operator cidr", values[0].text)
 	case operator == evaluator.OpMatches && slashedPatternPattern.MatchString(typed):
 		return "the slashes are part of the pattern; remove them, or put the pattern in double quotes to confirm them"
-	case slices.Contains(thresholdOperators, operator) && (namesVersion(clause.Attribute) || minorVersionPattern.MatchString(typed) ||
+	case slices.Contains(thresholdOperators, operator) && (manifest.NamesVersion(clause.Attribute) || minorVersionPattern.MatchString(typed) ||
 		platformPattern.MatchString(clause.Attribute) && strings.Contains(typed, ".")):
 		return fmt.Sprintf(
 			`%s is compared as a number, so a version such as "3.10.0" never matches; for versions, replace the rule, with --if %s`,
@@ -247,7 +249,7 @@ func cutOperator(text string) (clause evaluator.Clause, rest string) {
 func adaptComparison(clause *evaluator.Clause, value string) {
 	switch operator := clause.Operator; {
 	case !slices.Contains(thresholdOperators, operator):
-	case isTaggedVersion(value), isVersion(value) && namesVersion(clause.Attribute):
+	case isTaggedVersion(value), isVersion(value) && manifest.NamesVersion(clause.Attribute):
 		clause.Operator = "semver-" + operator
 	case datePattern.MatchString(value) && operator == evaluator.OpLess:
 		clause.Operator = evaluator.OpBefore
@@ -262,7 +264,7 @@ func checkThreshold(clause evaluator.Clause, value string) error {
 		return nil
 	}
 	switch {
-	case isVersion(value), namesVersion(clause.Attribute) && roundedPattern.MatchString(value):
+	case isVersion(value), manifest.IsRoundedVersion(clause.Attribute, value):
 		return fmt.Errorf("%s compares numbers; for the version %s, use semver-%[1]s", clause.Operator, value)
 	case datePattern.MatchString(value):
 		return fmt.Errorf("%s compares numbers; for the date %s, use before or after", clause.Operator, value)
@@ -297,8 +299,9 @@ func isTaggedVersion(text string) bool {
 	return ok && strings.ContainsAny(text[:1], "vV")
 }
 
-func namesVersion(attribute string) bool {
-	return strings.Contains(strings.ToLower(attribute), "version")
+// isAddress reports whether text is an IP address. A version can have four numbers too.
+func isAddress(attribute, text string) bool {
+	return net.ParseIP(text) != nil && !manifest.NamesVersion(attribute)
 }
 
 // cutWord returns the first word of text and the trimmed remainder.

@@ -1,7 +1,6 @@
 package rewrite
 
 import (
-	"bytes"
 	"errors"
 	"io"
 	"iter"
@@ -9,10 +8,12 @@ import (
 
 	"github.com/go-json-experiment/json/jsontext"
 	"go.yaml.in/yaml/v4"
+
+	"github.com/hoistflags/hoist/internal/manifest"
 )
 
 func loadDocuments(data []byte) (documents []*yaml.Node, err error) {
-	loader, err := yaml.NewLoader(bytes.NewReader(data))
+	loader, err := manifest.NewLoader(data)
 	for err == nil {
 		document := &yaml.Node{}
 		if err = loader.Load(document); err == nil {

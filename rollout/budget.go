@@ -41,6 +41,11 @@ func (s Sources) MeasureBudget(ctx context.Context, environment string, b *model
 	if r.partial != "" && spent < 1 { // the missing data may contain the errors
 		return model.Burn{Failing: safetext.Clip(reasons.PartialResponse + r.partial)}
 	}
+	if spent == 0 { // a renamed counter must not lift a freeze either
+		if missing, _ := s.findMissingSeries(ctx, args, &model.Metric{BurnRate: &r.gate}); missing != "" {
+			return model.Burn{Failing: safetext.Sanitize("it "+missing, maxOutcomesDetail)}
+		}
+	}
 	out := model.Burn{
 		Numbers: fmt.Sprintf("%.1f%% of the budget of %s for %g%% spent%s",
 			spent*100, formatDays(b.Span().Of()), b.Objective*100,

@@ -87,6 +87,7 @@ func (s Sources) measureAfter(
 	out := model.MetricMeasured{Run: run.ID, Index: m.Index}
 	spec, began := r.Metric(run, m), time.Now()
 	s.measureMetric(ctx, environment, r, predecessor, spec, &out)
+	s.withholdIfSeriesMissing(ctx, environment, r, spec, &out.Measurement)
 	withholdEarlySuccess(r, spec, began, &out.Measurement)
 	waitOutOutage(spec, &out.Measurement)
 	countThrottlingOnce(m, &out.Measurement)

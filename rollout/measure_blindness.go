@@ -19,6 +19,7 @@ const (
 	mutedPages     requesthealth.Reason = "muted pages"
 	saturatedPages requesthealth.Reason = "saturated pages"
 	saturatedRate  requesthealth.Reason = "saturated"
+	missingSeries requesthealth.Reason = "missing series"
 )
 
 const (
@@ -127,10 +128,14 @@ func withholdIfBlind(b blindness, m *model.Measurement) {
 	m.Detail = safetext.Sanitize(reasons.Blind+b.text, maxOutcomesDetail)
 }
 
-// notifyOfBlindness notifies of the wait that withholdIfBlind has caused. More users can end that of a rate, so it has until the end of
-// the hold.
+// notifyOfBlindness notifies of the wait that withholdIfBlind or withholdIfSeriesMissing has caused. More users can end that of a rate, so
+// it has until the end of the hold.
 func (s *session) notifyOfBlindness(at objectKey, r *model.Rollout, spec *model.Metric, m *model.Measurement) {
-	if spec.Outcomes == nil || !reasons.Of(m).Blind {
+	if !reasons.Of(m).Blind {
+		return
+	}
+	if spec.Outcomes == nil {
+		s.notifyOfWait(at, r, spec, missingSeries, m.Detail)
 		return
 	}
 	reason, step := findBlindness(r, spec).reason, r.Current()

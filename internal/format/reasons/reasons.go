@@ -31,6 +31,7 @@ const (
 	EarlierStable  = "compared with the last stable result from below 100%"
 	PathIgnored    = "the response is not JSON, so jsonPath was ignored"
 	HTMLEvaluated  = "the response is an HTML page, which may be a sign-in or maintenance page; add a successCondition"
+	MissingSeries  = "could never count an error"
 	UnpairedSeries = "has no stable series with the same labels, so it cannot fail; add a fixed limit to the condition"
 )
 
@@ -46,8 +47,9 @@ type Reasons struct {
 	EarlierStable bool // the stable value is from a lower weight
 	Worsened      bool // an outcomes metric at 100 % is much worse than that value
 	Doubtful      bool // a success may be wrong, because the conditions were applied to another value than the plan intends
+	MissingSeries bool // a default of the query stands in for series that do not exist
 	Crashes       bool // processes of an application have crashed, or may have
-	Blind         bool // an outcomes metric could not have failed
+	Blind         bool // the metric could not have failed
 
 	ImposedWait string // the end and the subject of a wait that hoist imposes, or ""
 	MarginUsers string // the users that an outcomes metric has and needs for its margin, as in "90 users, and needs about 40 more", or ""
@@ -73,7 +75,8 @@ func Of(m *model.Measurement) Reasons {
 		NotChecked:    startsWith(NotChecked),
 		EarlierStable: contains(EarlierStable),
 		Worsened:      startsWith(rolloutrule.WorsenedPrefix),
-		Doubtful:      contains(PathIgnored) || contains(HTMLEvaluated) || contains(UnpairedSeries),
+		Doubtful:      contains(PathIgnored) || contains(HTMLEvaluated) || contains(UnpairedSeries) || contains(MissingSeries),
+		MissingSeries: contains(MissingSeries),
 		Crashes:       startsWith(Crashing) || startsWith(LostProcesses),
 		Blind:         startsWith(Blind),
 	}

@@ -6,9 +6,11 @@ import (
 	"strings"
 )
 
+const promQLString = `"(?:[^"\\]|\\.)*"|'(?:[^'\\]|\\.)*'|` + "`[^`]*`"
+
 var (
 	// promQLDetail matches what does not decide whether a result is empty: strings, comments, placeholders, ranges and lists of labels.
-	promQLDetail = regexp.MustCompile(`"(?:[^"\\]|\\.)*"|'(?:[^'\\]|\\.)*'|` + "`[^`]*`" + `|#.*|\{\{[^{}]*\}\}|\[[^\]]*\]|` +
+	promQLDetail = regexp.MustCompile(promQLString + `|#.*|\{\{[^{}]*\}\}|\[[^\]]*\]|` +
 		`(?i)\b(?:by|without|on|ignoring|group_left|group_right)\s*\([^()]*\)|\b(?:group_left|group_right)\b`)
 	promQLMatchers = regexp.MustCompile(`\{[^{}]*\}`)
 	promQLWord     = regexp.MustCompile(`[\w.:]+|[<>=!]+|\S`)

@@ -1,6 +1,7 @@
 package condition
 
 import (
+	"fmt"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -48,5 +49,26 @@ func TestHasDefault(t *testing.T) {
 		"sum(":                                                         false,
 	} {
 		require.Equal(t, want, HasDefault(query), query)
+	}
+}
+
+func TestDefaults(t *testing.T) {
+	for query, want := range map[string]string{
+		`(sum(increase(a{code=~"5..|)", b!='}'}[5m])) or vector(0)) / (sum(increase(t{c="d"}[5m])) >= 100)`: "[[[{a [code b]}]]]",
+		`(sum by (v) (rate(a[{{window}}] offset 1m)) OR on() vector(0)) / t`:                                "[[[{a []}]]]",
+		`(sum(a) by (v) or 0 * sum(t)) / sum(t)`:                                                            "[[[{a []}]]]",
+		`(sum({__name__="a", b=""}) default 0) / t`:                                                         "[[[{a []}]]]",
+		`((a and b >= 5 unless c) or d{e="f"} or (t * 0)) / t`:                                              "[[[{a []} {b []}] [{d [e]}]]]",
+		`clamp_max(a or vector(0), 1) + (b or vector(0))`:                                                   "[[[{a []}]] [[{b []}]]]",
+		"(a{ # b=\"c\"\n d=\"e\"} or vector(0)) / t":                                                        "[[[{a [d]}]]]",
+		`(sum(a or b) or vector(0)) / t`:                                                                    "[[[]]]",
+		`({__name__=~"a.*"} or vector(0)) / t`:                                                              "[[[]]]",
+		ErrorRatio("a # of all pods", "t"):                                                                  "[[[{a []}]]]",
+		ErrorRatio("a "+OptionalMark, "t"):                                                                  "[]",
+		`a / (t or vector(1))`:                                                                              "[]",
+		`a{b="c or vector(0)"} / t # or vector(0)`:                                                          "[]",
+		") or (": "[]", "or": "[]", "": "[]",
+	} {
+		require.Equal(t, want, fmt.Sprint(Defaults(query)), query)
 	}
 }

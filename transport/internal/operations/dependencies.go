@@ -52,6 +52,12 @@ type planProber interface {
 	Probe(ctx context.Context, environment string, r *model.Rollout, metrics []*model.Metric) []model.MetricMeasured
 }
 
+// seriesChecker is an optional interface of Plans that tests the queries of a start.
+type seriesChecker interface {
+	// CheckSeries returns a problem for each metric of r that could never count an error.
+	CheckSeries(ctx context.Context, environment string, r *model.Rollout) model.Problems
+}
+
 // guardProber is an optional interface of Plans. Without it, a server rejects writes that request a guard.
 type guardProber interface {
 	// ProbeGuard measures each metric of a guard once. It returns model.Problems for those that cannot be measured.

@@ -21,6 +21,9 @@ import (
 // probeTimeout limits the queries of a dry run, so that the response arrives within a client's usual timeout.
 const probeTimeout = 5 * time.Second
 
+// seriesTimeout limits how long a slow source delays a start. A dry run waits for probeTimeout in addition.
+const seriesTimeout = 2 * time.Second
+
 // addProbes runs the queries of a dry run whose command c the state machine has accepted, and adds their results and warnings to out.
 //
 // The queries use the server's credentials, so they run only for a caller who could start this very plan now, and who would then see the
@@ -65,6 +68,28 @@ func (rollouts Rollouts) addProbes(
 			out.Warnings = append(out.Warnings, names[i]+" "+warning)
 		}
 	}
+}
+
+// checkSeries rejects a start whose plan has a query that could never count an error. Like addProbes, it sends queries only for a caller
+// who may see their results. The controller finds such a query in any other plan, and lets its rollout wait.
+func (rollouts Rollouts) checkSeries(ctx context.Context, req Request, state *fsm.State, c rolloutStart) error {
+	checker, ok := rollouts.plans.(seriesChecker)
+	env, found := state.Environment(c.Tenant, c.Environment)
+	_, metrics, _ := queriedMetrics(c.Plan)
+	if !ok || !found || len(metrics) == 0 {
+		return nil
+	}
+	var problems model.Problems
+	// The write itself reports why it cannot start.
+	if r, err := rollouts.trialRollout(ctx, req, c, c.preview(state, env, req.Caller.Actor), metrics); err == nil {
+		ctx, cancel := context.WithTimeout(access.ForTenant(ctx, c.Tenant), seriesTimeout)
+		defer cancel()
+		problems = checker.CheckSeries(ctx, c.Environment, r)
+	}
+	if len(problems) > 0 {
+		return problems
+	}
+	return nil
 }
 
 // queriedMetrics returns the metrics and gates of a plan that send a request, each with a name such as "metric errors", and the names of

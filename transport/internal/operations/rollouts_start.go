@@ -44,9 +44,11 @@ func (rollouts Rollouts) Start(ctx context.Context, req Request, r *hoistv1.Star
 	// Even a fixed plan needs the current state, to find an abort or a pause.
 	receipt, err := rollouts.write(ctx, req, computedCommand(func(state *fsm.State) (fsm.Command, error) {
 		if r.GetEnable() {
-			return start.enabling(state, req.Caller)
+			if _, err := start.enabling(state, req.Caller); err != nil {
+				return nil, err
+			}
 		}
-		return c, nil
+		return start.command(), rollouts.checkSeries(ctx, req, state, start)
 	}))
 	if err != nil {
 		return nil, err
@@ -159,6 +161,9 @@ func (rollouts Rollouts) StartFromTemplate(
 		}
 		if err == nil && c.Template == "" {
 			err = rollouts.checkCounted(ctx, req, state, env, c)
+		}
+		if err == nil {
+			err = rollouts.checkSeries(ctx, req, state, c)
 		}
 		return c.command(), err
 	}))

@@ -23,6 +23,7 @@ type probingPlans struct {
 	measurement model.Measurement
 	trial       *model.Rollout // of the last probe
 	tenantErr   error
+	missing     model.Problems // the result of CheckSeries
 }
 
 func (p *probingPlans) install(cfg *operations.Config) { cfg.Plans = p }
@@ -30,6 +31,10 @@ func (p *probingPlans) install(cfg *operations.Config) { cfg.Plans = p }
 func (p *probingPlans) Probe(_ context.Context, _ string, r *model.Rollout, metrics []*model.Metric) []model.MetricMeasured {
 	p.trial = r
 	return slices.Repeat([]model.MetricMeasured{{Query: "up", Measurement: p.measurement}}, len(metrics))
+}
+
+func (p *probingPlans) CheckSeries(context.Context, string, *model.Rollout) model.Problems {
+	return p.missing
 }
 
 func (p *probingPlans) Allows(string, *model.Plan) error { return p.tenantErr }
@@ -122,6 +127,27 @@ func TestRolloutStart_DependsOnServerSettings(t *testing.T) {
 		require.ErrorContains(t, err, rejected)
 	}
 	require.Equal(t, []string{"main"}, newFixture(t, reserving.install).Rollouts.MetricSources().GetNames())
+}
+
+func TestRolloutStart_RejectsMissingSeries(t *testing.T) {
+	t.Parallel()
+	plans := &probingPlans{missing: model.ProblemAt("/analysis", "plan.series", "no series has the label code")}
+	f := newFixture(t, plans.install)
+	f.putFlags(dev, checkoutFlagWith(t, checkoutDisabled))
+	f.apply(standardRolloutTemplate(t))
+	start := func() error {
+		_, err := f.Rollouts.Start(t.Context(), f.request(f.admin),
+			&hoistv1.StartRolloutRequest{Environment: dev.Environment, Plan: measuredCheckoutPlan, Enable: true})
+		return err
+	}
+	require.ErrorContains(t, start(), "the label code")
+	_, err := f.Rollouts.StartFromTemplate(t.Context(), f.request(f.admin), dev,
+		operations.TemplateStart{Flag: "checkout", Variant: "on"}, operations.StartOptions{Enable: true})
+	require.ErrorContains(t, err, "the label code")
+	require.Empty(t, f.env(dev).LiveRollouts())
+
+	plans.missing = nil
+	require.NoError(t, start())
 }
 
 func TestRolloutStart_FromTemplate(t *testing.T) {

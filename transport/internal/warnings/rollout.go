@@ -69,7 +69,7 @@ func OfProbe(spec *model.Metric, m model.Measurement, timeout time.Duration) str
 	case m.StableUnhealthy:
 		return "already fails for the stable variant: its value is " + sentence.FormatResult(m.Stable, spec)
 	case strings.Contains(spec.Provider().Query, "vector(0)") && sentence.ParseResult(cmp.Or(m.Stable, m.Value), spec) == 0:
-		return "is exactly 0; unless there are no errors now, check the names and labels before `or vector(0)`, which hides a mistake"
+		return "is exactly 0; unless there are no errors now, check the label values before `or vector(0)`, which hides a mistake"
 	}
 	return ""
 }

@@ -11,3 +11,8 @@ import (
 func (p plans) Probe(ctx context.Context, environment string, r *model.Rollout, metrics []*model.Metric) []model.MetricMeasured {
 	return providers.Open(p.integrations).Probe(ctx, environment, r, metrics)
 }
+
+// CheckSeries looks up the names of a plan's queries through the same clients.
+func (p plans) CheckSeries(ctx context.Context, environment string, r *model.Rollout) model.Problems {
+	return providers.Open(p.integrations).CheckSeries(ctx, environment, r)
+}

@@ -12,6 +12,7 @@ import (
 	"regexp"
 	"strings"
 	"unicode"
+	"unicode/utf8"
 
 	"github.com/dustin/go-humanize/english"
 
@@ -118,6 +119,8 @@ func (t *table) collect(literal bool) (*Result, error) {
 
 func checkKey(key string) error {
 	switch {
+	case !utf8.ValidString(key):
+		return fmt.Errorf("it is %w", errEncoding)
 	case strings.ContainsFunc(key, unicode.IsControl):
 		return errors.New("it contains a line break, tab or other control character")
 	case len(key) > evaluator.MaxMemberBytes:

@@ -88,7 +88,7 @@ func TestParse_NamesTheLineAndTheOption(t *testing.T) {
 		"bad delimiter":      {text: "a\n", options: keyfile.Options{Delimiter: "ab"}, want: "invalid --delimiter"},
 		"decimal comma":      {text: "id\n1,23457E+11\n", want: "line 2: invalid key \"1,23457E+11\": a spreadsheet has rounded it"},
 		"long key":           {text: strings.Repeat("k", 513), want: "longer than 512 bytes"},
-		"Latin-1":            {text: "bob\njos\xe9\n", want: "line 2 is not UTF-8"},
+		"Latin-1":            {text: "bob\njos\xe9\n", want: `line 2: invalid key "jos\xe9": it is not UTF-8`},
 	} {
 		t.Run(name, func(t *testing.T) {
 			_, err := keyfile.Parse([]byte(c.text), c.options)

@@ -36,17 +36,15 @@ func (r *row) index(name string) int {
 	return slices.IndexFunc(r.cells, func(cell string) bool { return strings.EqualFold(cell, name) })
 }
 
-// decode returns the text of a file with LF line endings, and without the byte order marks of concatenated files.
+// errEncoding is the error for text in another encoding, whose keys would never match.
+var errEncoding = errors.New(`not UTF-8, or UTF-16 with a byte order mark; save the file or workbook as "CSV UTF-8"`)
+
+// decode returns the text of a file with LF line endings, and without the byte order marks of concatenated files. Invalid bytes stay,
+// because they matter only in a key. A null byte shows that the file is not text, so its rows cannot be found.
 func decode(data []byte) (string, error) {
 	text := strings.NewReplacer("\r\n", "\n", "\r", "\n", "\ufeff", "").Replace(string(charset.Decode(data)))
-	number := 0
-	for line := range strings.Lines(text) {
-		if number++; !utf8.ValidString(line) || strings.Contains(line, "\x00") {
-			return "", fmt.Errorf(
-				`line %d is not UTF-8, or UTF-16 with a byte order mark; save the file or workbook as "CSV UTF-8"`,
-				number,
-			)
-		}
+	if before, _, hasNull := strings.Cut(text, "\x00"); hasNull {
+		return "", fmt.Errorf("line %d is %w", 1+strings.Count(before, "\n"), errEncoding)
 	}
 	return text, nil
 }

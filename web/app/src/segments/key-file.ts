@@ -3,18 +3,18 @@
 import Papa from "papaparse";
 import { counted } from "../shared/format";
 
-/** decodeFile decodes UTF-8, or UTF-16 with a byte order mark. It throws for other encodings, whose keys would never match. */
+const encodingProblem = "not UTF-8, or UTF-16 with a byte order mark. Save the file or workbook as CSV UTF-8.";
+
+/**
+ * decodeFile decodes UTF-8, or UTF-16 with a byte order mark. Invalid bytes become U+FFFD, because they matter only in a key. It throws if
+ * the file is not text.
+ */
 export function decodeFile(bytes: Uint8Array): string {
   const [first, second] = bytes;
   const encoding = first === 0xff && second === 0xfe ? "utf-16le" : first === 0xfe && second === 0xff ? "utf-16be" : "utf-8";
-  let text: string | undefined;
-  try {
-    text = new TextDecoder(encoding, { fatal: true }).decode(bytes);
-  } catch {
-    text = undefined;
-  }
-  if (text === undefined || text.includes("\0")) {
-    throw new Error("The file is not UTF-8, or UTF-16 with a byte order mark. Save the file or workbook as CSV UTF-8.");
+  const text = new TextDecoder(encoding).decode(bytes);
+  if (text.includes("\0")) {
+    throw new Error(`The file is ${encodingProblem}`);
   }
   return text;
 }
@@ -164,6 +164,9 @@ const maxKeyBytes = 512;
 
 /** keyError returns why a key is invalid, or "". */
 function keyError(key: string): string {
+  if (key.includes("\ufffd")) {
+    return `has a key that is ${encodingProblem}`;
+  }
   if (/\p{Cc}/u.test(key)) {
     return "has a line break, tab or other control character inside its key.";
   }

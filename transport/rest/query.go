@@ -14,7 +14,7 @@ import (
 // misspelled environment would change the wrong one.
 var writeParameters = []string{"environment", "minRevision", "dryRun", "defaults", "supersede"}
 
-// checkWriteQuery rejects unknown query parameters of a write. Reads ignore them, because some clients add one to bypass caches.
+// checkWriteQuery rejects unknown query parameters of a write. For reads, see checkSpelling.
 func checkWriteQuery(r *http.Request) error {
 	known := writeParameters
 	if r.URL.Path == "/api/v1/rollouts" || r.URL.Path == "/api/v1/rollouts/from-template" { // a write to a flag must not ignore ?enable

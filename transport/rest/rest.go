@@ -16,6 +16,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"sync"
 
 	"github.com/go-json-experiment/json"
 	"github.com/go-json-experiment/json/jsontext"
@@ -88,9 +89,13 @@ type Reply struct {
 
 // Handle returns the HTTP handler of a route.
 func (a *Adapter) Handle(one Route) http.HandlerFunc {
+	parameters := sync.OnceValue(func() []string { return readParameters(one.Pattern) })
 	return func(w http.ResponseWriter, r *http.Request) {
 		r = withQueryToken(r)
 		c, err := a.newCall(w, r, one.Permission)
+		if err == nil {
+			err = checkSpelling(r, parameters)
+		}
 		var out *Reply
 		if err == nil {
 			out, err = one.Serve(r.Context(), c)

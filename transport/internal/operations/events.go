@@ -50,8 +50,10 @@ func (er EventRecorder) Record(
 	if caller.Token == nil {
 		r.FromAnyone = false // without authentication, this server trusts every sender
 	}
+	missing := findMissingFields(r)
 	if !view.Client && view.Filter == nil {
-		return er.Events.Record(ctx, scope, r)
+		out, err := er.Events.Record(ctx, scope, r)
+		return missing.addTo(out), err
 	}
 	hidden, err := er.dropHiddenExposures(view, scope, r)
 	if err != nil {
@@ -64,7 +66,7 @@ func (er EventRecorder) Record(
 	if hidden > 0 {
 		out.Results = append(out.Results, &hoistv1.EventResult{Result: "not_compared", Events: int32(hidden)})
 	}
-	return redactForClient(out), nil
+	return missing.addTo(redactForClient(out)), nil
 }
 
 // dropHiddenExposures removes the exposures of flags that a client token or a scoped token cannot see, so that it cannot affect their

@@ -56,6 +56,28 @@ func TestRecordEvents_ValidatesBatch(t *testing.T) {
 	requireRejected(t, err, apierror.KindUnimplemented, "does not record events")
 }
 
+func exposureOf(flag string) *hoistv1.ExposureEvent {
+	return &hoistv1.ExposureEvent{Flag: flag, Variant: "on", Label: "experiment/x", Units: map[string]string{"targetingKey": "u"}}
+}
+
+func TestRecordEvents_NamesMissingField(t *testing.T) {
+	t.Parallel()
+	sink := &eventSink{}
+	f := newFixture(t, func(cfg *operations.Config) { cfg.Events.Events = sink })
+	page := f.callerWithGrant(model.Grant{Kind: model.TokenClient, Owner: "shop", Environments: []string{"dev"}})
+	for _, caller := range []auth.Caller{f.admin, page} {
+		sink.results = []*hoistv1.EventResult{{Result: "not_compared", Events: 1}, {Result: "unknown_event", Events: 1}}
+		unlabelled := exposureOf("f")
+		unlabelled.Label = ""
+		out, err := f.Events.Record(t.Context(), caller, dev, &hoistv1.RecordEventsRequest{
+			Exposures: []*hoistv1.ExposureEvent{exposureOf("f"), unlabelled}, Outcomes: []*hoistv1.OutcomeEvent{{}},
+		})
+		require.NoError(t, err)
+		require.Contains(t, out.GetResults()[0].GetDetail(), "exposures[1] lacks the field label")
+		require.Contains(t, out.GetResults()[1].GetDetail(), "outcomes[0] lacks the field event")
+	}
+}
+
 func TestRecordEvents_HidesWhatTokenMayNotSee(t *testing.T) {
 	t.Parallel()
 	sink := &eventSink{results: []*hoistv1.EventResult{
@@ -67,8 +89,14 @@ func TestRecordEvents_HidesWhatTokenMayNotSee(t *testing.T) {
 	visible.ClientVisible = true
 	f.putFlags(dev, visible, booleanFlag(t, "internal"))
 	record := func(caller auth.Caller, scope model.Scope) (results []string, err error) {
-		out, err := f.Events.Record(t.Context(), caller, scope,
-			&hoistv1.RecordEventsRequest{Exposures: []*hoistv1.ExposureEvent{{Flag: "visible"}, {Flag: "internal"}, {Flag: "missing"}}})
+		out, err := f.Events.Record(
+			t.Context(),
+			caller,
+			scope,
+			&hoistv1.RecordEventsRequest{
+				Exposures: []*hoistv1.ExposureEvent{exposureOf("visible"), exposureOf("internal"), exposureOf("missing")},
+			},
+		)
 		for _, r := range out.GetResults() {
 			results = append(results, strings.TrimSpace(fmt.Sprintln(r.GetResult(), r.GetEvents(), r.GetDetail())))
 		}

@@ -78,6 +78,40 @@ func TestREST_WriteRejectsUnknownParameter(t *testing.T) {
 	require.Equal(t, http.StatusOK, apitest.Do(t, http.MethodGet, flag+"?_=123", "").Status)
 }
 
+func TestREST_RejectsNearMisses(t *testing.T) {
+	n := apitest.NewNode(t)
+	n.PutFlagJSON(t, apitest.PayFlagJSON)
+	web, _ := apitest.StartServer(t, n)
+	flags := web.URL + "/api/v1/config/feature-flags"
+	for query, meant := range map[string]string{
+		"/pay/enabled?env=production": "environment", "/pay?Environment=production": "environment", "?enviroment=a": "environment",
+		"?environment_key=a": "environment", "?tags=a": "tag", "?enable=true": "enabled", "?min_revision=1": "minRevision",
+	} {
+		a := apitest.Do(t, http.MethodGet, flags+query, "")
+		require.Equal(t, http.StatusBadRequest, a.Status, query)
+		require.Contains(t, a.Body, "use "+meant, query)
+	}
+	for _, name := range strings.Fields("_ _t t ts v cb r rnd rand random nocache cacheBust time timestamp version env=a&environment=dev&x") {
+		for _, url := range []string{flags, web.URL + "/api/v1/config/audit"} {
+			a := apitest.Do(t, http.MethodGet, url+"?"+name+"=1", "")
+			require.NotEqual(t, http.StatusBadRequest, a.Status, a.Body)
+		}
+	}
+
+	for header, meant := range map[string]string{
+		"Hoist-Environment": "X-Hoist-Environment", "X-Hoist-Env": "X-Hoist-Environment", "Hoist-Tenant": "X-Tenant-Id",
+		"Hoist-Dry-Run": "dryRun=true", "X-Hoist-DryRun": "dryRun=true", "X-Hoist-Change": "Hoist-Change", "Hoist-StartAt": "Hoist-Start-At",
+	} {
+		a := apitest.Do(t, http.MethodPost, flags+"/pay/kill", "", header, "production")
+		require.Equal(t, http.StatusBadRequest, a.Status, header)
+		require.Contains(t, a.Body, " "+meant, header)
+	}
+	require.Equal(t, false, apitest.JSONField(t, apitest.Do(t, http.MethodGet, flags+"/pay", "").Body, "killed"))
+	require.Equal(t, http.StatusOK, apitest.Do(t, http.MethodPost, flags+"/pay/evaluate?env=a", "{}", "Hoist-Environment", "a").Status)
+	a := apitest.Do(t, http.MethodPost, flags+"/pay/kill", "", "X-Environment", "a", "Hoist-Variant", "on", "Hoist-Application", "shop")
+	require.Equal(t, http.StatusOK, a.Status, "the headers of gateways do not stop a kill: %s", a.Body)
+}
+
 // Writes accept every query parameter that the OpenAPI document lists for them.
 func TestREST_WritesAcceptDocumentedParameters(t *testing.T) {
 	url, document := apitest.OpenAPIDocument(t)

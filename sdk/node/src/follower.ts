@@ -4,7 +4,7 @@ import { SCHEMA_VERSION } from "./evaluator/definition.js";
 import { messageOf } from "./evaluator/result.js";
 import type { Steps } from "./evaluator/steps.js";
 import type { Events } from "./events.js";
-import { LateAttempts, leadMs } from "./lateness.js";
+import { LateAttempts, leadMs, MIN_ROUND_SIZE } from "./lateness.js";
 import type { Replica } from "./replica.js";
 import { Search, type Plan } from "./search.js";
 import { connectionRefused, ServerError, type Server } from "./server.js";
@@ -62,7 +62,7 @@ export class Follower {
     /** Undefined if reporting is turned off. */
     private readonly status: StatusReporter | undefined,
   ) {
-    this.server = servers[Math.floor(Math.random() * servers.length)]!; // spreads clients over the cluster
+    this.server = servers[0]!;
   }
 
   /** All servers, starting with the current or most recent one. */
@@ -111,6 +111,15 @@ export class Follower {
     return this.servers[(this.servers.indexOf(server) + steps) % this.servers.length]!;
   }
 
+  /** Returns the first server from `first` on that has no attempt. A second one would slow down a server that is busy with other clients. */
+  #freeServer(first: Server, pending: Subscription[]): Server | undefined {
+    return this.servers.map((_, i) => this.#serverAfter(first, i)).find((server) => pending.every((attempt) => attempt.server !== server));
+  }
+
+  #isMoving(): boolean {
+    return !this.#starting && this.servers.length > 1;
+  }
+
   async #pause(ms: number, closed: AbortSignal): Promise<void> {
     const pausing = new AbortController();
     const end = (this.#interrupt = () => pausing.abort());
@@ -132,13 +141,14 @@ export class Follower {
     let next = first;
     const plan: Plan = {
       pauseMs: (opened) => (opened < this.servers.length ? 0 : this.#failurePauseMs()),
+      isMoving: () => this.#isMoving(),
       mayHedge: () => true,
       open: (pending) => {
-        if (pending.length === this.servers.length) return undefined;
-        while (pending.some(({ server }) => server === next)) next = this.#serverAfter(next);
-        this.server = next;
-        next = this.#serverAfter(next);
-        return this.#subscribe(this.server, this.#polling);
+        const server = this.#freeServer(next, pending);
+        if (!server) return undefined;
+        this.server = server;
+        next = this.#serverAfter(server);
+        return this.#subscribe(server, this.#polling);
       },
       wins: (attempt) => attempt.readAhead().then(() => true),
       lost: (attempt, error) => void this.#recordFailure(attempt, error),
@@ -161,12 +171,17 @@ export class Follower {
     const tried = new Set<Server>();
     return {
       pauseMs: () => this.#lateAttempts.pauseMs(this.servers.length, this.#starting),
+      isMoving: () => this.#isMoving(),
       // While its server responds, a slow attempt points to an overload, which more attempts would worsen.
       mayHedge: () => late.lateness.silent,
       open: (pending) => {
         if (pending.some((attempt) => attempt.hasUnread)) return undefined; // it is receiving a snapshot or a large change
+        // The only address may be a load balancer, which chooses a server for each connection.
+        const inRound = this.servers.length === 1 && pending.length < MIN_ROUND_SIZE;
+        const server = inRound ? last : this.#freeServer(this.#serverAfter(last), pending);
+        if (!server) return undefined;
         this.#lateAttempts.recordAttempt();
-        return this.#subscribe((last = this.#serverAfter(last)), false);
+        return this.#subscribe((last = server), false);
       },
       wins: async (attempt) => {
         for (;;) {

@@ -54,7 +54,7 @@ export class Lateness {
 }
 
 /** One address may be a load balancer, which chooses a server for each connection. */
-const MIN_ROUND_SIZE = 3;
+export const MIN_ROUND_SIZE = 3;
 /** This many timely progress marks without an attempt end the backoff. */
 const SETTLED_MARKS = 10;
 

@@ -5,11 +5,15 @@ import type { Subscription } from "./subscription.js";
 const HEDGE_MS = 200;
 /** The same for a poll, whose response may arrive only at its end. */
 const POLL_HEDGE_MS = 2000;
+/** The same after the start, with a list of addresses: the next server is more likely busy than faulty too. */
+const MOVE_HEDGE_MS = 1000;
 
 /** What differs between the search of a client without a stream, and the search for the successor of a late stream. */
 export interface Plan {
   /** Returns the backoff before the next attempt, given the number of earlier ones. */
   pauseMs(opened: number): number;
+  /** Returns whether the client has started, and has several addresses. */
+  isMoving(): boolean;
   /** Returns whether the next attempt may start while the last one is pending. */
   mayHedge(): boolean;
   /** Starts an attempt, unless the search must wait for a pending one. */
@@ -69,7 +73,8 @@ export class Search {
     if (!attempt) return;
     this.#opened++;
     this.#pending.add(attempt);
-    this.#hedgeAfter(attempt.poll ? POLL_HEDGE_MS : HEDGE_MS);
+    if (attempt.poll) this.#hedgeAfter(POLL_HEDGE_MS);
+    else this.#hedgeAfter(this.plan.isMoving() ? MOVE_HEDGE_MS : HEDGE_MS);
     this.plan.wins(attempt).then(
       (wins) => this.#settle(attempt, wins, undefined),
       (error: unknown) => this.#settle(attempt, false, error),
@@ -77,7 +82,7 @@ export class Search {
   }
 
   #hedgeAfter(ms: number): void {
-    this.#timer = setTimeout(() => (this.plan.mayHedge() ? this.#schedule() : this.#hedgeAfter(ms)), ms).unref();
+    this.#timer = setTimeout(() => (this.plan.mayHedge() ? this.#schedule() : this.#hedgeAfter(HEDGE_MS)), ms).unref();
   }
 
   #settle(attempt: Subscription, wins: boolean, error: unknown): void {

@@ -6,6 +6,7 @@ import { setImmediate as nextTurn } from "node:timers/promises";
 import { create, fromBinary, toBinary } from "@bufbuild/protobuf";
 import type { DescMessage, DescMethod, MessageInitShape, MessageShape } from "@bufbuild/protobuf";
 import { closeIdleConnections, trackConnection } from "./connections.js";
+import { Dialer } from "./dialer.js";
 import type { Options } from "./options.js";
 
 /** The hosts for which an address without a scheme means HTTP, as `URL` normalizes them. */
@@ -51,14 +52,16 @@ export class Server {
   readonly address: string;
   readonly #headers: Record<string, string> = {};
   readonly #agent: http.Agent | undefined;
+  readonly #dialer = new Dialer();
 
-  /** Creates a Server for each address in the options. */
+  /** Creates a Server for each address in the options. The order is random, so the clients of a failed server spread over all others. */
   static all(options: Options): Server[] {
     const addresses = [options.addr]
       .flat()
       .join(",")
       .match(/[^\s,]+/g) ?? [""];
-    return addresses.map((address) => new Server(address, options));
+    const servers = addresses.map((address) => new Server(address, options));
+    return addresses.map(() => servers.splice(Math.floor(Math.random() * servers.length), 1)[0]!);
   }
 
   private constructor(address: string, { token, tenant, environment, agent }: Options) {
@@ -130,7 +133,8 @@ export class Server {
     const response = await new Promise<http.IncomingMessage>((resolve, reject) => {
       signal.throwIfAborted();
       this.closeIdleConnections(MAX_CONNECTION_AGE_MS);
-      const sent = this.#protocol.request(url, { method: "POST", headers, agent: this.#agent }, resolve).on("error", reject);
+      const sent = this.#protocol.request(url, { method: "POST", headers, agent: this.#agent, ...this.#dialer.options }, resolve);
+      sent.on("error", reject).on("error", (error) => this.#dialer.recordFailure(error));
       sent.on("socket", (socket) => trackConnection(socket, this.address));
       sent.on("socket", (socket) => unrefDuring(sent, socket));
       // The option `signal` would destroy the socket with an error. If the response is complete by then, Node has no listener for that

@@ -10,6 +10,8 @@ const MAX_UNREADABLE = 100;
 /** A failed report is retried with backoff a few times. After that, the periodic report carries the status. */
 const ATTEMPTS = 6;
 const FIRST_PAUSE_MS = 200;
+/** The least delay of the report after a change of stream. Its TLS handshake would delay the clients that are still moving. */
+const MOVE_PAUSE_MS = 2000;
 
 /** Reports the served revision at the start of each stream and on request. It does not wait for usage reports, which may be slow. */
 export class StatusReporter {
@@ -22,6 +24,8 @@ export class StatusReporter {
   #sequence = 0n;
   /** Whether a progress mark of the open stream was served. */
   #marked = false;
+  /** Whether a progress mark of any stream was served. */
+  #hadStream = false;
   /** The highest revision that the open stream asked for. */
   #wanted = 0;
   /** The revision that was served when a report last became due. */
@@ -55,8 +59,11 @@ export class StatusReporter {
     let due = served && this.#reported < this.#wanted && revision !== this.#reported;
     if (frame.case === "progress") {
       if (served && !this.#marked) {
-        this.#marked = due = true;
         this.#abort(); // it may be waiting for the previous server
+        // A request for a confirmation is answered at once, even if it has preceded the mark.
+        if (this.#hadStream && this.#wanted === 0) setTimeout(() => this.#schedule(), MOVE_PAUSE_MS * (1 + Math.random())).unref();
+        else due = true;
+        this.#marked = this.#hadStream = true;
       }
     } else if (frame.case === "confirm") {
       this.#wanted = Math.max(this.#wanted, Number(frame.value.revision));

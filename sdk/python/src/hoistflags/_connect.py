@@ -13,6 +13,7 @@ from http.client import HTTPConnection, HTTPException, HTTPResponse, HTTPSConnec
 from ipaddress import ip_address
 from urllib.parse import SplitResult, unquote, urlsplit
 
+from ._dialer import Dialer
 from ._json import Fields, get, parse
 
 _ENVELOPE = struct.Struct(">BI")  # flags, length
@@ -53,11 +54,14 @@ class Server:
         self._tls = (tls or ssl.create_default_context()) if self._url.scheme == "https" else None
         self._headers = headers
         self._proxy = _proxy_for(self._url)
+        self._dialer = Dialer()
 
     def post(self, procedure: str, content_type: str, body: bytes, timeout: float) -> HTTPConnection:
         """Send a request on a new connection, which the caller closes."""
         host = (self._proxy or self._url).netloc.rpartition("@")[2]
         connection = HTTPSConnection(host, timeout=timeout, context=self._tls) if self._tls else HTTPConnection(host, timeout=timeout)
+        # Only the socket is replaced, so the Host header, the certificate check and the tunnel still use the name.
+        connection._create_connection = self._dialer.connect  # type: ignore[attr-defined]
         base, headers = self._url.path.rstrip("/"), {**self._headers, "Content-Type": content_type, "Connect-Protocol-Version": "1"}
         if self._proxy and self._tls:
             connection.port = self._proxy.port or 80

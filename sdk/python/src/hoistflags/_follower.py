@@ -15,7 +15,7 @@ from ._connect import Server, ServerError, describe
 from ._dropped_kills import warn_of_dropped_kills
 from ._evaluator import SCHEMA_VERSION
 from ._json import Fields, get, whole
-from ._lateness import FIRST_PAUSE, LONGEST_PAUSE, LateAttempts, Mark, backoff, mark_of
+from ._lateness import FIRST_PAUSE, LONGEST_PAUSE, MIN_ROUND_SIZE, LateAttempts, Mark, backoff, mark_of
 from ._live import Live, State, log
 from ._pacing import paced
 from ._publisher import Publisher
@@ -36,7 +36,7 @@ class Follower:
     def __init__(self, live: Live, publisher: Publisher, servers: list[Server], session: Session | None) -> None:
         self._live, self._session = live, session  # there is no session if reporting is turned off
         self._publisher = publisher
-        self._servers = chance.sample(servers, len(servers))  # a random order spreads clients over the cluster
+        self._servers = chance.sample(servers, len(servers))  # so the clients of a failed server spread over all others
         self._server = self._servers[0]
         self._assembly = Assembly(live)
         self._wake = threading.Event()  # interrupts the waits of a client without a stream
@@ -131,6 +131,15 @@ class Follower:
     def _server_after(self, server: Server, steps: int = 1) -> Server:
         return self._servers[(self._servers.index(server) + steps) % len(self._servers)]
 
+    def _free_server(self, first: Server, pending: list[Subscription]) -> Server | None:
+        """Return the first server from first on that has no attempt. A second one would slow down a server that is busy with others."""
+        busy = {attempt.server for attempt in pending}
+        in_order = (self._server_after(first, steps) for steps in range(len(self._servers)))
+        return next((server for server in in_order if server not in busy), None)
+
+    def _is_moving(self) -> bool:
+        return self._live.settled and len(self._servers) > 1
+
     def _is_hurried(self) -> bool:
         """Return whether a call of request_confirmation waits for a new stream."""
         return self._requests > self._covered
@@ -175,7 +184,7 @@ class Follower:
         self._assembly = Assembly(self._live)  # the frames may overlap with changes that were received since the request
         with self._publishing:
             self._server, self._confirmed, self._superseded = stream.server, None, False
-        confirmer = self._confirmer = Confirmer(self._live, self._session, stream.server) if self._session else None
+        confirmer = self._confirmer = Confirmer(self._live, self._session, stream) if self._session else None
         supervisor = None
         try:
             with closing(stream), closing(confirmer) if confirmer else nullcontext():
@@ -326,17 +335,18 @@ class _Connecting(Search):
     def pause(self) -> float:
         return 0 if self.opened < len(self._follower._servers) else self._follower._failure_pause()
 
+    def is_moving(self) -> bool:
+        return self._follower._is_moving()
+
     def is_hurried(self) -> bool:
         return self._follower._is_hurried()
 
     def open(self) -> Subscription | None:
-        follower, busy = self._follower, {attempt.server for attempt in self.pending}
-        if len(busy) == len(follower._servers):
+        follower = self._follower
+        if not (server := follower._free_server(self._next, self.pending)):
             return None
-        while self._next in busy:
-            self._next = follower._server_after(self._next)
-        follower._server, self._next = self._next, follower._server_after(self._next)
-        return follower._subscribe(follower._server, poll=follower._polling)
+        follower._server, self._next = server, follower._server_after(server)
+        return follower._subscribe(server, poll=follower._polling)
 
     def read(self, attempt: Subscription) -> None:
         attempt.read_ahead()
@@ -352,7 +362,7 @@ class _Replacing(Search):
 
     def __init__(self, follower: Follower, late: Subscription) -> None:
         super().__init__(late.lateness.changed)
-        self._follower, self._late = follower, late
+        self._follower, self._late, self._last = follower, late, late.server
         self._tried: set[Server] = set()
 
     def is_over(self) -> bool:
@@ -361,14 +371,24 @@ class _Replacing(Search):
     def pause(self) -> float:
         return self._follower._late_attempts.pause(len(self._follower._servers), starting=not self._follower._live.settled)
 
+    def is_moving(self) -> bool:
+        return self._follower._is_moving()
+
     def may_hedge(self) -> bool:
         return self._late.lateness.is_silent()  # otherwise a slow attempt points to an overload, which more attempts would worsen
 
     def open(self) -> Subscription | None:
         if any(attempt.unread for attempt in self.pending):  # it is receiving a snapshot or a large change
             return None
-        self._follower._late_attempts.record_attempt()
-        return self._follower._subscribe(self._follower._server_after(self._late.server, self.opened + 1), poll=False)
+        follower = self._follower
+        # The only address may be a load balancer, which chooses a server for each connection.
+        in_round = len(follower._servers) == 1 and len(self.pending) < MIN_ROUND_SIZE
+        server = self._last if in_round else follower._free_server(follower._server_after(self._last), self.pending)
+        if not server:
+            return None
+        self._last = server
+        follower._late_attempts.record_attempt()
+        return follower._subscribe(server, poll=False)
 
     def read(self, attempt: Subscription) -> None:
         for frame in paced(iter(attempt.read_ahead, None)):

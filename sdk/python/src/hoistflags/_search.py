@@ -13,6 +13,7 @@ from ._subscription import Subscription
 # In seconds.
 HEDGE = 0.2  # how long an attempt delays the next one
 POLL_HEDGE = 2.0  # the same for a poll, whose response may arrive only at its end
+MOVE_HEDGE = 1.0  # the same after the start, with a list of addresses: the next server is more likely busy than faulty too
 
 
 class Search(ABC):
@@ -33,6 +34,10 @@ class Search(ABC):
     @abstractmethod
     def pause(self) -> float:
         """Return the backoff before the next attempt."""
+
+    @abstractmethod
+    def is_moving(self) -> bool:
+        """Return whether the client has started, and has several addresses."""
 
     def is_hurried(self) -> bool:
         """Return whether to skip the current backoff."""
@@ -88,10 +93,15 @@ class Search(ABC):
             elif now >= due or (due < math.inf and self.is_hurried()):
                 due = math.inf
                 if newest := self.open():
-                    hedge = now + (POLL_HEDGE if newest.poll else HEDGE)
+                    hedge = now + self._hedge_delay(newest)
                     self._start(newest)
             else:
                 self._wake.wait(min(due - now, hedge - now, threading.TIMEOUT_MAX))
+
+    def _hedge_delay(self, attempt: Subscription) -> float:
+        if attempt.poll:
+            return POLL_HEDGE
+        return MOVE_HEDGE if self.is_moving() else HEDGE
 
     def _start(self, attempt: Subscription) -> None:
         self.opened += 1

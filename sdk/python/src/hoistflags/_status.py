@@ -4,6 +4,7 @@ import math
 import secrets
 import threading
 import time
+from functools import partial
 
 from ._background import Stop, chance, spawn
 from ._children import Children, ProcessRecord
@@ -11,10 +12,12 @@ from ._connect import FAILURES, Server, ServerError, describe
 from ._evaluator import SCHEMA_VERSION
 from ._json import Fields, get, whole
 from ._live import Live, log
+from ._subscription import Subscription
 
 _MAX_UNREADABLE = 100
 _SEND_WAIT = 10.0  # seconds
 _FIRST_PAUSE = 0.2
+_MOVE_PAUSE = 2.0  # the least delay of the report after a move, whose TLS handshake would delay the clients that are still moving
 _ATTEMPTS = 6  # after that, the periodic report carries the status
 _LAST_SEQUENCE = 1 << 52  # above that of any status that a child has sent
 _UNCLOSED_CHILD = (
@@ -35,6 +38,7 @@ class Session:
         # As of the last progress mark. They are inherited, because a child may exit before its own first mark.
         self.has_mark: bool = previous.has_mark if previous else False
         self.accepts_contexts: bool = previous.accepts_contexts if previous else False
+        self.had_stream = False  # this process has served a progress mark
         self.closing = False  # every later status announces the exit
         self.crashed = False  # an exception ends the process, so it must not announce its exit
         self.counts_requests = False
@@ -86,8 +90,9 @@ class Session:
 class Confirmer:
     """Sends the status reports of one stream from its own thread, so that a server that hangs does not delay those of the next stream."""
 
-    def __init__(self, live: Live, session: Session, server: Server) -> None:
-        self._live, self._session, self._server = live, session, server
+    def __init__(self, live: Live, session: Session, stream: Subscription) -> None:
+        self._live, self._session, self._server = live, session, stream.server
+        self._delays = session.had_stream and not stream.poll  # a poll would end before a delayed report
         self._marked = False  # a progress mark of this stream was served
         self._wanted = 0  # the highest revision that the server asked for
         self._reported = 0  # the revision that was served when a report last became due
@@ -98,7 +103,11 @@ class Confirmer:
         """Handle a frame after the follower has. served is whether its result was published, and revision is served now."""
         due = served and self._reported < self._wanted and revision != self._reported
         if "progress" in frame and served and not self._marked:
-            self._marked = due = True
+            self._marked = self._session.had_stream = True
+            if self._delays and not self._thread:  # a request for a confirmation has not started the thread
+                self._thread = spawn("status", partial(self._run, chance.uniform(_MOVE_PAUSE, 2 * _MOVE_PAUSE)))
+            else:
+                due = True
         elif "confirm" in frame:
             self._wanted, due = max(self._wanted, whole(get(frame, "confirm", dict), "revision")), True
         if due and self._session.has_mark:
@@ -107,7 +116,7 @@ class Confirmer:
             self._thread = self._thread or spawn("status", self._run)
 
     def report_now(self) -> None:
-        """Send the status again. Before the stream's first report, this has no effect."""
+        """Send the status again. Before the stream's first mark, this has no effect."""
         self._due.set()
 
     def close(self) -> None:
@@ -116,16 +125,17 @@ class Confirmer:
         self._due.set()
         self._live.wake()
 
-    def _run(self) -> None:
+    def _run(self, pause: float | None = None) -> None:
         failures = 0
         while True:
-            if self._due.wait(chance.uniform(0, _FIRST_PAUSE * 2 ** (failures - 1)) if failures else None):
+            if self._due.wait(pause):
                 failures = 0
             self._due.clear()
             self._await_check(self._live.received.serial)
             if self._stopped.is_set():
                 return
             failures = 0 if self._send() else (failures + 1) % _ATTEMPTS
+            pause = chance.uniform(0, _FIRST_PAUSE * 2 ** (failures - 1)) if failures else None
 
     def _await_check(self, serial: int) -> None:
         """Wait until a status would include the state with this serial."""

@@ -11,7 +11,6 @@ import java.util.Map;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.Semaphore;
-import java.util.concurrent.ThreadLocalRandom;
 import java.util.concurrent.TimeUnit;
 
 /** Serves one stream after another, and passes their frames to the replica. */
@@ -90,13 +89,14 @@ final class Follower {
       Events events,
       Workers workers,
       StatusReporter status) {
-    this.servers = servers;
+    this.servers = new ArrayList<>(servers);
     this.replica = replica;
     this.events = events;
     this.workers = workers;
     this.status = status;
-    // Spreads clients over the cluster.
-    current = servers.get(ThreadLocalRandom.current().nextInt(servers.size()));
+    // With its own order for each client, those of a failed server spread over all others.
+    Collections.shuffle(this.servers);
+    current = this.servers.get(0);
   }
 
   /** Returns the current or most recent server. */
@@ -180,6 +180,24 @@ final class Follower {
 
   private Server serverAfter(Server server, int steps) {
     return servers.get((servers.indexOf(server) + steps) % servers.size());
+  }
+
+  /**
+   * Returns the first server from {@code first} on that has no attempt, or null. A second attempt
+   * would slow down a server that is busy with other clients.
+   */
+  private Server freeServer(Server first, List<Subscription> pending) {
+    for (int steps = 0; steps < servers.size(); steps++) {
+      Server server = serverAfter(first, steps);
+      if (pending.stream().noneMatch(attempt -> attempt.server == server)) {
+        return server;
+      }
+    }
+    return null;
+  }
+
+  private boolean hasStartedWithList() {
+    return synced.isDone() && servers.size() > 1;
   }
 
   /** Opens a stream that continues from the served state. */
@@ -406,20 +424,23 @@ final class Follower {
     }
 
     @Override
+    boolean isMoving() {
+      return hasStartedWithList();
+    }
+
+    @Override
     boolean isHurried() {
       return needsNewStream();
     }
 
     @Override
     Subscription open() {
-      if (pending.size() == servers.size()) {
+      Server server = freeServer(next, pending);
+      if (server == null) {
         return null;
       }
-      while (pending.stream().anyMatch(attempt -> attempt.server == next)) {
-        next = serverAfter(next, 1);
-      }
-      current = next;
-      next = serverAfter(next, 1);
+      current = server;
+      next = serverAfter(server, 1);
       return subscribe(
           current,
           polling,
@@ -444,10 +465,12 @@ final class Follower {
   private final class Replacing extends Search {
     private final Subscription late;
     private final Set<Server> tried = new HashSet<>();
+    private Server last;
 
     Replacing(Subscription late) {
       super(workers, late.lateness.changed);
       this.late = late;
+      last = late.server;
     }
 
     @Override
@@ -458,6 +481,11 @@ final class Follower {
     @Override
     double pauseMs() {
       return lateAttempts.pauseMs(servers.size(), !synced.isDone());
+    }
+
+    @Override
+    boolean isMoving() {
+      return hasStartedWithList();
     }
 
     /**
@@ -474,8 +502,15 @@ final class Follower {
       if (pending.stream().anyMatch(Subscription::hasUnread)) {
         return null; // It is receiving a snapshot or a large change.
       }
+      // The only address may be a load balancer, which chooses a server for each connection.
+      boolean inRound = servers.size() == 1 && pending.size() < LateAttempts.MIN_ROUND_SIZE;
+      Server server = inRound ? last : freeServer(serverAfter(last, 1), pending);
+      if (server == null) {
+        return null;
+      }
+      last = server;
       lateAttempts.recordAttempt();
-      return subscribe(serverAfter(late.server, opened + 1), false, Subscription.FIRST_MARK_MS);
+      return subscribe(server, false, Subscription.FIRST_MARK_MS);
     }
 
     @Override

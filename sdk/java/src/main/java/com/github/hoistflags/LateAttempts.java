@@ -7,7 +7,7 @@ package com.github.hoistflags;
  */
 final class LateAttempts {
   /** One address may be a load balancer, which chooses a server for each connection. */
-  private static final int MIN_ROUND_SIZE = 3;
+  static final int MIN_ROUND_SIZE = 3;
 
   /** This many timely progress marks without an attempt end the backoff. */
   private static final int SETTLED_MARKS = 10;

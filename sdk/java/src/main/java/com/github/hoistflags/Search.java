@@ -20,6 +20,9 @@ abstract class Search {
   /** The same for a poll, whose response may arrive only at its end. */
   private static final int POLL_HEDGE_MS = 2000;
 
+  /** The same after the start, with a list: the next server is more likely busy than faulty too. */
+  private static final int MOVE_HEDGE_MS = 1000;
+
   private static final double NOT_SET = Double.POSITIVE_INFINITY;
 
   /** The last frame that an attempt has read, or else its failure. */
@@ -43,6 +46,9 @@ abstract class Search {
 
   /** Returns the backoff before the next attempt. */
   abstract double pauseMs();
+
+  /** Reports whether the client has started, and has several addresses. */
+  abstract boolean isMoving();
 
   /** Reports whether to skip the current backoff. */
   boolean isHurried() {
@@ -104,12 +110,19 @@ abstract class Search {
         newest = open();
         if (newest != null) {
           start(newest);
-          hedge = Clock.now() + (newest.poll ? POLL_HEDGE_MS : HEDGE_MS);
+          hedge = Clock.now() + hedgeDelayMs(newest);
         }
       } else {
         wake.tryAcquire(Clock.nanos(Math.min(due, hedge) - now), TimeUnit.NANOSECONDS);
       }
     }
+  }
+
+  private int hedgeDelayMs(Subscription attempt) {
+    if (attempt.poll) {
+      return POLL_HEDGE_MS;
+    }
+    return isMoving() ? MOVE_HEDGE_MS : HEDGE_MS;
   }
 
   private void start(Subscription attempt) {

@@ -18,6 +18,12 @@ final class StatusReporter {
 
   private static final int FIRST_PAUSE_MS = 200;
 
+  /**
+   * The least delay of the report after a change of stream. Its TLS handshake would delay the
+   * clients that are still moving.
+   */
+  private static final int MOVE_PAUSE_MS = 2000;
+
   final Identity identity;
   final RequestActivity activity = new RequestActivity(this::reportSoon);
 
@@ -33,6 +39,9 @@ final class StatusReporter {
 
   /** Whether a progress mark of the open stream was served. */
   private boolean marked;
+
+  /** Whether a progress mark of any stream was served. */
+  private boolean hadStream;
 
   /** The highest revision that the open stream requested. */
   private long wanted;
@@ -84,9 +93,15 @@ final class StatusReporter {
     long revision = replica.copy.revision();
     boolean report = served && reported < wanted && revision != reported;
     if (frame instanceof Frame.Progress && served && !marked) {
-      marked = true;
-      report = true;
       abort(); // It may be waiting for the previous server.
+      // A request for a confirmation is answered at once, even if it has preceded the mark.
+      if (hadStream && wanted == 0) {
+        workers.start(this::reportAfterMove);
+      } else {
+        report = true;
+      }
+      marked = true;
+      hadStream = true;
     } else if (frame instanceof Frame.Confirm confirm) {
       wanted = Math.max(wanted, confirm.revision());
       report = true;
@@ -94,6 +109,11 @@ final class StatusReporter {
     if (report) {
       reportSoon();
     }
+  }
+
+  private void reportAfterMove() throws InterruptedException {
+    Thread.sleep(MOVE_PAUSE_MS + (long) Clock.jitter(MOVE_PAUSE_MS));
+    reportSoon();
   }
 
   private synchronized void reportSoon() {

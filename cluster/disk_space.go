@@ -47,6 +47,13 @@ func (c *Config) diskLimits(size uint64) (low, full, ballast uint64) {
 	return max(size/100*lowDiskPercent, full), full, min(uint64(c.DiskBallast), size/ballastDivisor)
 }
 
+// DiskReserve returns the free space, in bytes, with which the node accepts ordinary writes on a disk of the given size, even after it has
+// rejected some.
+func (n *Node) DiskReserve(size uint64) uint64 {
+	_, full, _ := n.cfg.diskLimits(size)
+	return full + full/10
+}
+
 // watch checks the disk once a second, and immediately after a write fails for lack of space.
 func (m *diskMonitor) watch() {
 	if m.node.stores.DiskSpace == nil {

@@ -9,8 +9,6 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
-	"strings"
-	"time"
 
 	"github.com/dustin/go-humanize"
 
@@ -20,46 +18,69 @@ import (
 // DataDirSetting is the [Store.Setting] of the default destination.
 const DataDirSetting = "data_dir"
 
-// The limits of the backups in a data directory, as divisors of the disk's size. The disk reserve is at most a quarter of the disk too, so
-// these backups never cause a write to be rejected.
 const (
-	maxUsedDivisor = 10
-	minFreeDivisor = 4
+	maxUsedDivisor = 10 // the backups in a data directory take at most a tenth of its disk
+	marginFactor   = 2  // a new backup leaves the reserve and twice its own size free, which the next one needs with its temporary copy
 )
 
 // dataFolder stores backups in the data directory, where they must yield disk space to the Raft log.
 type dataFolder struct {
 	folder
 	space func() (free, size uint64, err error)
+
+	// These are set by attach.
+	serverID string
+	reserve  func(size uint64) uint64
 }
 
 // DataFolder returns the default destination, which is the folder "backups" in the data directory.
 func DataFolder(dataDir string, logger *slog.Logger) Store {
-	return dataFolder{folder{filepath.Join(dataDir, "backups"), logger}, storage.Directory(dataDir).Space}
+	return &dataFolder{folder: folder{filepath.Join(dataDir, "backups"), logger}, space: storage.Directory(dataDir).Space}
 }
 
-func (dataFolder) Setting() string { return DataDirSetting }
+func (*dataFolder) Setting() string { return DataDirSetting }
+
+// attach implements spaceLimited.
+func (f *dataFolder) attach(serverID string, reserve func(size uint64) uint64) {
+	f.serverID, f.reserve = serverID, reserve
+}
 
 // Put keeps the newest backup until its successor is verified. Together they may exceed their part of the disk until then.
-func (f dataFolder) Put(ctx context.Context, name string, file *io.SectionReader, verify func(back io.Reader) error) error {
-	if err := f.makeSpace(ctx, uint64(file.Size()), ""); err != nil {
+//
+// The source's temporary copy is on the same disk, so the space that is free now will also be free once the new backup has replaced it.
+func (f *dataFolder) Put(ctx context.Context, name string, file *io.SectionReader, verify func(back io.Reader) error) error {
+	if err := f.makeSpace(ctx, uint64(file.Size()), marginFactor*uint64(file.Size()), ""); err != nil {
 		return err
 	}
 	if err := f.folder.Put(ctx, name, file, verify); err != nil {
 		return err
 	}
-	if err := f.makeSpace(ctx, 0, name); err != nil {
+	if err := f.makeSpace(ctx, 0, 0, name); err != nil {
 		f.logger.Warn("the backups in the data directory exceed their limits", "error", err)
 	}
 	return nil
 }
 
 // Trim implements spaceLimited.
-func (f dataFolder) Trim(ctx context.Context) error { return f.makeSpace(ctx, 0, "") }
+func (f *dataFolder) Trim(ctx context.Context) error { return f.makeSpace(ctx, 0, 0, "") }
 
-// makeSpace deletes the oldest backups until the others and a further needed bytes are within the limits. It never deletes the backup named
-// keep, which is the newest by default. It returns an error if a backup of that size must not be written.
-func (f dataFolder) makeSpace(ctx context.Context, needed uint64, keep string) error {
+// Prepare implements spaceLimited. It expects a backup of the size of the newest.
+func (f *dataFolder) Prepare(ctx context.Context) error {
+	files, err := f.ownBackups(ctx)
+	if err != nil {
+		return err
+	}
+	expected := totalSize(files[max(len(files)-1, 0):])
+	if free, size, err := f.space(); err == nil && free < f.reserve(size)+expected { // Trim reports the error
+		return f.makeSpace(ctx, 0, (1+marginFactor)*expected, "") // room for the copy alone is not worth a deletion
+	}
+	return f.Trim(ctx)
+}
+
+// makeSpace deletes the oldest backups until the others and a further needed bytes are within their part of the disk, and the reserve and
+// the margin are free. It never deletes the backup named keep, which is the newest by default. If deleting all others would not free
+// enough, it deletes none, and returns an error.
+func (f *dataFolder) makeSpace(ctx context.Context, needed, margin uint64, keep string) error {
 	free, size, err := f.space()
 	switch {
 	case errors.Is(err, errors.ErrUnsupported): // only backup_keep limits the folder on this platform
@@ -70,17 +91,23 @@ func (f dataFolder) makeSpace(ctx context.Context, needed uint64, keep string) e
 		return fmt.Errorf("a backup of %s would take more than a tenth of the data directory's disk, which has %s",
 			humanize.IBytes(needed), humanize.IBytes(size))
 	}
-	files, used, err := f.backups(ctx)
+	files, err := f.ownBackups(ctx)
 	if err != nil {
 		return err
 	}
+	used := totalSize(files)
 	if keep == "" && len(files) > 0 {
 		keep = files[len(files)-1].Name()
 	}
-	leavesEnoughFree := func() bool { return free >= size/minFreeDivisor+needed }
-	for _, old := range files {
-		if old.Name() == keep || leavesEnoughFree() && used+needed <= size/maxUsedDivisor {
-			continue
+	deletable := slices.DeleteFunc(files, func(file os.FileInfo) bool { return file.Name() == keep })
+	wanted := f.reserve(size) + margin
+	if free+totalSize(deletable) < wanted {
+		return fmt.Errorf("a backup must leave %s of the data directory's disk free, but only %s are; free some space, or set backup_dir",
+			humanize.IBytes(wanted), humanize.IBytes(free))
+	}
+	for _, old := range deletable {
+		if free >= wanted && used+needed <= size/maxUsedDivisor {
+			break
 		}
 		if err := f.Remove(ctx, old.Name()); err != nil {
 			return err
@@ -88,39 +115,35 @@ func (f dataFolder) makeSpace(ctx context.Context, needed uint64, keep string) e
 		f.logger.Info("deleted an old backup to keep disk space free", "place", f.dir, "file", old.Name())
 		used, free = used-uint64(old.Size()), free+uint64(old.Size())
 	}
-	if !leavesEnoughFree() {
-		return fmt.Errorf("a backup must leave a quarter of the data directory's disk free, but only %s of %s are free",
-			humanize.IBytes(free), humanize.IBytes(size))
-	}
 	return nil
 }
 
-// backups returns the scheduled backups, oldest first, and their total size. Those with an earlier server name or cluster ID count too.
-func (f dataFolder) backups(ctx context.Context) (files []os.FileInfo, bytes uint64, err error) {
+// ownBackups returns the server's scheduled backups, oldest first. Those with an earlier cluster ID count too, and so do those without a
+// server ID, because a data directory has one server.
+func (f *dataFolder) ownBackups(ctx context.Context) (files []os.FileInfo, err error) {
 	names, err := f.Names(ctx)
 	if err != nil {
-		return nil, 0, err
+		return nil, err
 	}
+	slices.SortFunc(names, compareTimes)
 	for _, name := range names {
-		if timeInName(name).IsZero() {
+		by, at := parseName(name)
+		isForeign := by.serverID != "" && by.serverID != f.serverID
+		if at.IsZero() || isForeign {
 			continue
 		}
 		file, err := os.Stat(filepath.Join(f.dir, name))
 		if err != nil {
-			return nil, 0, err
+			return nil, err
 		}
-		files, bytes = append(files, file), bytes+uint64(file.Size())
+		files = append(files, file)
 	}
-	slices.SortFunc(files, func(a, b os.FileInfo) int { return timeInName(a.Name()).Compare(timeInName(b.Name())) })
-	return files, bytes, nil
+	return files, nil
 }
 
-// timeInName parses the timestamp in the name of any server's scheduled backup. It returns the zero time for any other file.
-func timeInName(name string) time.Time {
-	text, isBackup := strings.CutSuffix(name, fileSuffix)
-	at, err := time.Parse(timeLayout, text[strings.LastIndexByte(text, '-')+1:])
-	if !isBackup || err != nil {
-		return time.Time{}
+func totalSize(files []os.FileInfo) (bytes uint64) {
+	for _, file := range files {
+		bytes += uint64(file.Size())
 	}
-	return at
+	return bytes
 }

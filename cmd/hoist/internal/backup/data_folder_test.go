@@ -9,6 +9,7 @@ import (
 	"log/slog"
 	"os"
 	"path/filepath"
+	"slices"
 	"sync/atomic"
 	"testing"
 	"testing/synctest"
@@ -19,26 +20,32 @@ import (
 	"github.com/hoistflags/hoist/cluster"
 )
 
-// simulatedDisk has 1,000 bytes, which a data folder shares with other data.
+// simulatedDisk has 1,000 bytes, which a data folder shares with other data. Its reserve is 50 bytes.
 type simulatedDisk struct {
-	dataFolder
+	*dataFolder
 	otherBytes atomic.Uint64
 }
 
+// otherFiles are not the scheduled backups of this server.
+var otherFiles = []string{"manual.backup", "hoist-one-00000001_bb-20250101T000000.000Z.backup"}
+
 func nameOfDay(day int) string { // each has another cluster ID, in descending order
-	return fmt.Sprintf("hoist-one-%08d-202601%02dT000000.000Z.backup", 99-day, day)
+	return fmt.Sprintf("hoist-one-%08d_aa-202601%02dT000000.000Z.backup", 99-day, day)
 }
 
 // newSimulatedDisk returns a disk with a backup of each size, from day 1 on.
 func newSimulatedDisk(t *testing.T, otherBytes uint64, sizes ...int) *simulatedDisk {
-	d := &simulatedDisk{dataFolder: DataFolder(t.TempDir(), slog.New(slog.DiscardHandler)).(dataFolder)}
+	d := &simulatedDisk{dataFolder: DataFolder(t.TempDir(), slog.New(slog.DiscardHandler)).(*dataFolder)}
 	d.otherBytes.Store(otherBytes)
 	d.space = func() (free, size uint64, err error) {
-		_, used, err := d.backups(t.Context())
-		return 1000 - d.otherBytes.Load() - used, 1000, err
+		files, err := d.ownBackups(t.Context())
+		return 1000 - d.otherBytes.Load() - totalSize(files), 1000, err
 	}
+	d.attach("aa", func(uint64) uint64 { return 50 })
 	require.NoError(t, os.Mkdir(d.dir, 0o700))
-	require.NoError(t, os.WriteFile(filepath.Join(d.dir, "manual.backup"), nil, 0o600))
+	for _, name := range otherFiles {
+		require.NoError(t, os.WriteFile(filepath.Join(d.dir, name), nil, 0o600))
+	}
 	for i, size := range sizes {
 		require.NoError(t, os.WriteFile(filepath.Join(d.dir, nameOfDay(i+1)), make([]byte, size), 0o600))
 	}
@@ -47,7 +54,7 @@ func newSimulatedDisk(t *testing.T, otherBytes uint64, sizes ...int) *simulatedD
 
 func (d *simulatedDisk) requireDays(t *testing.T, days ...int) {
 	t.Helper()
-	want := []string{"manual.backup"}
+	want := slices.Clone(otherFiles)
 	for _, day := range days {
 		want = append(want, nameOfDay(day))
 	}
@@ -56,7 +63,7 @@ func (d *simulatedDisk) requireDays(t *testing.T, days ...int) {
 	require.ElementsMatch(t, want, names)
 }
 
-func TestDataFolder_TakesATenthAndLeavesAQuarter(t *testing.T) {
+func TestDataFolder_TakesATenthAndLeavesTheReserve(t *testing.T) {
 	for name, c := range map[string]struct {
 		otherBytes uint64
 		existing   []int
@@ -65,13 +72,13 @@ func TestDataFolder_TakesATenthAndLeavesAQuarter(t *testing.T) {
 		days       []int // that remain; the new backup is of day 9
 		err        string
 	}{
-		"exactly at both limits":     {otherBytes: 650, existing: []int{30, 30}, size: 40, days: []int{1, 2, 9}},
-		"above a tenth":              {existing: []int{30, 30}, size: 41, days: []int{2, 9}},
-		"below a quarter":            {otherBytes: 651, existing: []int{30, 30}, size: 40, days: []int{2, 9}},
-		"only one fits":              {existing: []int{60}, size: 100, days: []int{9}},
-		"corrupt successor":          {existing: []int{60}, size: 100, isCorrupt: true, days: []int{1}, err: "corrupt"},
-		"too large":                  {existing: []int{30, 30}, size: 101, days: []int{1, 2}, err: "more than a tenth"},
-		"no space beside the newest": {otherBytes: 700, existing: []int{30, 30}, size: 21, days: []int{2}, err: "leave a quarter"},
+		"exactly at both limits": {otherBytes: 810, existing: []int{30, 30}, size: 40, days: []int{1, 2, 9}},
+		"above a tenth":          {existing: []int{30, 30}, size: 41, days: []int{2, 9}},
+		"a deletion makes room":  {otherBytes: 811, existing: []int{30, 30}, size: 40, days: []int{2, 9}},
+		"only one fits":          {existing: []int{60}, size: 100, days: []int{9}},
+		"corrupt successor":      {existing: []int{60}, size: 100, isCorrupt: true, days: []int{1}, err: "corrupt"},
+		"too large":              {existing: []int{30, 30}, size: 101, days: []int{1, 2}, err: "more than a tenth"},
+		"no deletion makes room": {otherBytes: 881, existing: []int{30, 30}, size: 20, days: []int{1, 2}, err: "must leave 90 B"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			d := newSimulatedDisk(t, c.otherBytes, c.existing...)
@@ -105,10 +112,13 @@ func TestScheduler_YieldsTheDataDirectorysDiskBetweenBackups(t *testing.T) {
 		time.Sleep(trimInterval + time.Second)
 		d.requireDays(t, 1, 2, 3)
 
-		d.otherBytes.Store(800)
+		d.otherBytes.Store(870)
 		time.Sleep(trimInterval)
-		d.requireDays(t, 3)
+		d.requireDays(t, 2, 3)
+
+		d.otherBytes.Store(930) // deleting day 2 would not restore the reserve
 		time.Sleep(retryDelay)
-		require.Contains(t, b.Status(time.Now()).GetError(), "leave a quarter")
+		d.requireDays(t, 2, 3)
+		require.Contains(t, b.Status(time.Now()).GetError(), "must leave 140 B")
 	})
 }

@@ -30,10 +30,9 @@ type Scheduler struct {
 	semaphore chan struct{} // semaphore shared by all destinations: backups use memory, so only one runs at a time
 	logger    *slog.Logger
 
-	// File names start with both, because several servers and clusters with the same server names may share a destination.
-	server, cluster string
-	source          Source    // source and cluster are set once the node runs
-	startedAt       time.Time // timestamp in the name of the backup being retried, or zero
+	self      author    // its IDs are set once the node runs
+	source    Source    // likewise
+	startedAt time.Time // timestamp in the name of the backup being retried, or zero
 
 	written  atomic.Int64 // Unix time of the last successful backup
 	failures prometheus.Counter
@@ -62,18 +61,20 @@ type Store interface {
 
 // spaceLimited is a Store that shares its disk with the Raft log.
 type spaceLimited interface {
+	// attach gives the store the short ID of its server, and the free space that the server needs on a disk of a given size.
+	attach(serverID string, reserve func(size uint64) uint64)
 	// Trim deletes the backups that exceed the store's limits, except the newest. An error means that no backup may be written.
 	Trim(ctx context.Context) error
+	// Prepare is Trim, and also makes room for the temporary copy that the source writes to the same disk.
+	Prepare(ctx context.Context) error
 }
 
 // trimInterval is how often a spaceLimited store yields disk space to other data.
 const trimInterval = time.Minute
 
 const (
-	fileSuffix = ".backup"
-	timeLayout = "20060102T150405.000Z" // sorts chronologically
-	retryDelay = 10 * time.Minute       // delay after a failure or at startup
-	timeout    = 10 * time.Minute       // time limit for one backup
+	retryDelay = 10 * time.Minute // delay after a failure or at startup
+	timeout    = 10 * time.Minute // time limit for one backup
 )
 
 // Config describes the scheduled backups of one server.
@@ -96,7 +97,7 @@ func NewSchedulers(c Config, registry prometheus.Registerer) (all []*Scheduler, 
 			every:     c.Every,
 			keep:      c.Keep,
 			semaphore: semaphore,
-			server:    url.PathEscape(c.Server),
+			self:      author{name: url.PathEscape(c.Server)},
 			logger:    c.Logger,
 			failures:  failures,
 		})
@@ -128,7 +129,11 @@ func NewSchedulers(c Config, registry prometheus.Registerer) (all []*Scheduler, 
 
 // Start writes backups of the node in the background until ctx ends. memory limits the test restores, and may be nil.
 func (s *Scheduler) Start(ctx context.Context, node *cluster.Node) {
-	s.source, s.cluster = node, node.Status().ClusterID
+	status := node.Status()
+	s.source, s.self.clusterID, s.self.serverID = node, shortID(status.ClusterID), shortID(status.NodeID)
+	if limited, ok := s.to.(spaceLimited); ok {
+		limited.attach(s.self.serverID, node.DiskReserve)
+	}
 	go s.run(ctx)
 }
 
@@ -204,16 +209,18 @@ func (s *Scheduler) write(ctx context.Context, now time.Time) (name string, m cl
 	defer func() { <-s.semaphore }()
 	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
-	if err := s.trim(ctx); err != nil { // before the source writes its temporary copy to the same disk
-		return "", m, err
+	if limited, ok := s.to.(spaceLimited); ok {
+		if err := limited.Prepare(ctx); err != nil {
+			return "", m, err
+		}
 	}
 	err = s.source.WithBackup(func(manifest cluster.Manifest, file *io.SectionReader) error {
-		m, s.cluster = manifest, manifest.ClusterID // a new server learns the ID when it joins
+		m, s.self.clusterID = manifest, shortID(manifest.ClusterID) // a new server learns the ID when it joins
 		s.clean()
 		if s.startedAt.IsZero() {
 			s.startedAt = now
 		}
-		name = s.prefix() + s.startedAt.UTC().Format(timeLayout) + fileSuffix
+		name = s.self.fileName(s.startedAt)
 		return s.store(ctx, name, file)
 	})
 	if err != nil {
@@ -266,11 +273,6 @@ func (s *Scheduler) removeOldest(ctx context.Context, written string) {
 	}
 }
 
-// prefix returns the name prefix of this server's backups. It includes part of the cluster ID to distinguish clusters.
-func (s *Scheduler) prefix() string {
-	return "hoist-" + s.server + "-" + s.cluster[:min(len(s.cluster), 8)] + "-"
-}
-
 // clean removes unfinished backups of this server.
 func (s *Scheduler) clean() {
 	s.to.Clean(func(name string) bool { return !s.createdAt(name).IsZero() })
@@ -280,14 +282,14 @@ func (s *Scheduler) clean() {
 func (s *Scheduler) list(ctx context.Context) ([]string, error) {
 	names, err := s.to.Names(ctx)
 	names = slices.DeleteFunc(names, func(name string) bool { return s.createdAt(name).IsZero() })
-	slices.Sort(names)
+	slices.SortFunc(names, compareTimes)
 	return names, err
 }
 
 // createdAt parses the timestamp in the name of one of this server's backups. It returns the zero time for any other file.
 func (s *Scheduler) createdAt(name string) time.Time {
-	if text, isOurs := strings.CutPrefix(name, s.prefix()); !isOurs || strings.Contains(text, "-") {
-		return time.Time{}
+	if by, at := parseName(name); s.self.is(by) {
+		return at
 	}
-	return timeInName(name)
+	return time.Time{}
 }

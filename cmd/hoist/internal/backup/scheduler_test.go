@@ -31,6 +31,9 @@ func newFolderSchedulers(t *testing.T, c Config, dirs ...string) []*Scheduler {
 	}
 	all, err := NewSchedulers(c, prometheus.NewRegistry())
 	require.NoError(t, err)
+	for _, s := range all {
+		s.self.serverID = "aa"
+	}
 	return all
 }
 
@@ -76,15 +79,18 @@ func TestScheduler_FailureKeepsExistingBackups(t *testing.T) {
 	at := time.Date(2026, 1, 2, 3, 4, 5, 0, time.UTC)
 	_, _, err := b.write(t.Context(), at)
 	require.NoError(t, err)
-	ours := "hoist-one-" + manifest.ClusterID[:8] + "-"
-	foreign := []string{filepath.Join(dir, "hoist-two-"+b.cluster[:8]+"-20260102T030405.000Z.backup"), // another server's
-		filepath.Join(dir, "hoist-one-01234567-20260102T030405.000Z.backup")} // another cluster's
+	ours := "hoist-one-" + manifest.ClusterID[:8] + "_aa-"
+	foreign := []string{
+		filepath.Join(dir, "hoist-one-"+b.self.clusterID+"_bb-20260102T030405.000Z.backup"), // another server's, with the same name
+		filepath.Join(dir, "hoist-two-"+b.self.clusterID+"-20260102T030405.000Z.backup"),    // another server's, from an earlier release
+		filepath.Join(dir, "hoist-one-01234567_aa-20260102T030405.000Z.backup"),             // another cluster's
+	}
 	for _, path := range foreign {
 		require.NoError(t, os.WriteFile(path, nil, 0o600))
 	}
 
 	b.source = sourceFunc(func() (cluster.Manifest, []byte, error) {
-		return cluster.Manifest{ClusterID: b.cluster}, []byte("no backup"), nil
+		return cluster.Manifest{ClusterID: manifest.ClusterID}, []byte("no backup"), nil
 	})
 	_, _, err = b.write(t.Context(), at.Add(time.Hour))
 	require.ErrorContains(t, err, "invalid backup file")
@@ -106,7 +112,7 @@ func TestScheduler_FailureKeepsExistingBackups(t *testing.T) {
 	}
 	entries, err := os.ReadDir(dir)
 	require.NoError(t, err)
-	require.Len(t, entries, 3, "nothing half-written stays")
+	require.Len(t, entries, 4, "nothing half-written stays")
 
 	// A file that cannot be removed, or that has a future timestamp, does not displace a good backup.
 	stuck := filepath.Join(dir, ours+"20260101T030405.000Z.backup")
@@ -129,6 +135,25 @@ func TestScheduler_FailureKeepsExistingBackups(t *testing.T) {
 }
 
 // A backup that made the previous process run out of memory leaves no trace, and must not cause a crash loop.
+func TestScheduler_RotatesItsBackupsUnderEveryName(t *testing.T) {
+	manifest, file := createBackup(t)
+	dir := t.TempDir()
+	b := newFolderSchedulers(t, Config{Every: time.Hour, Keep: 2}, dir)[0]
+	b.source = sourceFunc(func() (cluster.Manifest, []byte, error) { return manifest, file, nil })
+	withoutID := "hoist-z-" + manifest.ClusterID[:8] + "-20260101T000000.000Z.backup"
+	require.NoError(t, os.WriteFile(filepath.Join(dir, withoutID), nil, 0o600))
+	var written []string
+	for day, name := range []string{"z", "z", "y-1", "x"} {
+		b.self.name = name
+		file, _, err := b.write(t.Context(), time.Date(2026, 1, 2+day, 0, 0, 0, 0, time.UTC))
+		require.NoError(t, err)
+		written = append(written, file)
+	}
+	left, err := b.to.Names(t.Context())
+	require.NoError(t, err)
+	require.ElementsMatch(t, written[2:], left)
+}
+
 func TestScheduler_DelaysFirstRunAfterStartup(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		for every, first := range map[time.Duration]time.Duration{24 * time.Hour: 10 * time.Minute, time.Minute: time.Minute} {
@@ -168,7 +193,7 @@ func TestSchedulers_RunOneAtATime(t *testing.T) {
 func TestScheduler_ContinuesAfterFutureTimestamp(t *testing.T) {
 	all := newFolderSchedulers(t, Config{Every: 24 * time.Hour, Keep: 5}, t.TempDir())
 	b := all[0]
-	b.cluster = "01234567-89ab"
+	b.self.clusterID = "01234567"
 	require.NoError(t, os.WriteFile(filepath.Join(b.to.String(), "hoist-one-01234567-20990101T030405.000Z.backup"), nil, 0o600))
 	synctest.Test(t, func(t *testing.T) {
 		ctx, cancel := context.WithCancel(t.Context())

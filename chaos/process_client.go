@@ -3,6 +3,7 @@ package chaos
 import (
 	"context"
 	"errors"
+	"strings"
 	"syscall"
 	"time"
 
@@ -81,6 +82,9 @@ func (c processClient) classifyError(op *Op, err error) {
 	}
 	info := client.Info(err)
 	if info == nil {
+		return
+	}
+	if strings.Contains(op.Result.Detail, "this server keeps trying") { // a kill, a disable, a pause or an abort
 		return
 	}
 	switch model.Kind(info.GetCode()) {

@@ -82,6 +82,9 @@ func New(cfg Config) *Services {
 	return &Services{cfg, handler{ops.Reader, cfg.Auth, cfg.Store}, ops}
 }
 
+// Close ends the work that outlasts its requests.
+func (s *Services) Close() { s.ops.Close() }
+
 // StaleVerdicts returns the verdicts of an environment's stale flags.
 func (s *Services) StaleVerdicts(ctx context.Context, state *fsm.State, env *fsm.Environment) []cleanup.Verdict {
 	return s.ops.Items.StaleVerdicts(ctx, state, env)

@@ -40,7 +40,7 @@ var (
 	production = model.Scope{Tenant: fsm.DefaultTenant, Environment: "production"}
 )
 
-// fixture holds the operations of one server without Raft, HTTP or a disk. It starts no goroutines, so it works in a synctest bubble.
+// fixture holds the operations of one server without Raft, HTTP or a disk. It works in a synctest bubble.
 type fixture struct {
 	*operations.Operations
 	t      *testing.T
@@ -91,6 +91,7 @@ func newFixtureAtVersion(t *testing.T, version int, edits ...func(*operations.Co
 	f.served.Usage, cfg.Events.ServedEnvironments = cfg.Usage, f.served
 	cfg.Previews = operations.NewPreviewer(f.served, cluster, make(operations.Semaphore, 1))
 	f.cfg, f.Operations = cfg, operations.New(cfg)
+	t.Cleanup(f.Close)
 	f.admin = f.callerWithGrant(model.Grant{Owner: "admin", Role: model.RoleAdmin, Everywhere: true})
 	return f
 }

@@ -97,8 +97,8 @@ func authorizeUnkill(req Request, scope model.Scope) error {
 //
 // The batch does not set Since, because a kill must not conflict with a concurrent edit.
 func (items Items) writeSelection(ctx context.Context, req Request, scope model.Scope, flags Selection, killed bool,
-	command func(key string) fsm.Command) (out *hoistv1.FlagReceipt, err error) {
-	out = &hoistv1.FlagReceipt{}
+	command func(key string) fsm.Command) (*hoistv1.FlagReceipt, error) {
+	out := &hoistv1.FlagReceipt{}
 	batchOf := func(keys []string) fsm.Batch {
 		batch := fsm.Batch{Scope: scope}
 		for _, key := range keys {
@@ -135,12 +135,13 @@ func (items Items) writeSelection(ctx context.Context, req Request, scope model.
 			alreadyKilled, err := selectKeys(env, flags.Tag, true)
 			return batchOf(alreadyKilled), err
 		})
-		builder.selectsFlags = true
+		builder.selectsFlags, builder.isMitigation = true, !killed
 	}
-	out.Receipt, err = items.writeStopEnd(ctx, req, scope, builder)
+	receipt, err := items.writeStopEnd(ctx, req, scope, builder)
 	if err != nil {
 		return nil, err
 	}
+	out.Receipt = receipt
 	if out.GetReceipt().GetReplayed() && builder.selectsFlags { // the current state would select other flags than the first attempt did
 		out.Keys = keysSwitchedAt(items.store.State(), scope, out.GetReceipt().GetRevision())
 	}

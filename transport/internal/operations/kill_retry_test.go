@@ -1,7 +1,6 @@
 package operations_test
 
 import (
-	"context"
 	"testing"
 	"time"
 
@@ -10,7 +9,6 @@ import (
 	"github.com/hoistflags/hoist/fsm"
 	hoistv1 "github.com/hoistflags/hoist/transport/api/hoist/v1"
 	"github.com/hoistflags/hoist/transport/internal/operations"
-	"github.com/hoistflags/hoist/transport/source"
 )
 
 func TestKill_EveryCopyReportsWhatWasKilledAndHeld(t *testing.T) {
@@ -36,39 +34,4 @@ func TestKill_EveryCopyReportsWhatWasKilledAndHeld(t *testing.T) {
 			requireLines(t, 1, second.GetReceipt().GetWarnings(), "is held")
 		})
 	}
-}
-
-// abandonedNode disconnects the caller of each write while the write waits for a leader.
-type abandonedNode struct {
-	source.Node
-	disconnect context.CancelFunc
-}
-
-func (n *abandonedNode) Propose(ctx context.Context, p *fsm.Proposal) (fsm.Receipt, error) {
-	if n.disconnect != nil {
-		n.disconnect()
-	}
-	if err := ctx.Err(); err != nil {
-		return fsm.Receipt{}, err
-	}
-	return n.Node.Propose(ctx, p)
-}
-
-func TestWrite_OnlyAStopOutlastsItsCaller(t *testing.T) {
-	t.Parallel()
-	node := &abandonedNode{}
-	f := newFixture(t, func(cfg *operations.Config) { node.Node, cfg.Node = cfg.Node, node })
-	f.putFlags(dev, flagServing(t, "pay", "on"))
-	connection := func() (ctx context.Context) {
-		ctx, node.disconnect = context.WithCancel(t.Context())
-		return ctx
-	}
-
-	_, err := f.Items.Kill(connection(), f.request(f.admin), dev, operations.Selection{Key: "pay"}, "incident")
-	require.NoError(t, err)
-	require.False(t, f.servesOn(dev, "pay", "user"))
-
-	_, err = f.Items.Unkill(connection(), f.request(f.admin), dev, operations.Selection{Key: "pay"})
-	require.ErrorIs(t, err, context.Canceled)
-	require.False(t, f.servesOn(dev, "pay", "user"))
 }

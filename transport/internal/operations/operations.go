@@ -7,6 +7,7 @@
 package operations
 
 import (
+	"context"
 	"log/slog"
 
 	"github.com/hoistflags/hoist/fsm"
@@ -74,6 +75,7 @@ type Operations struct {
 func New(cfg Config) *Operations {
 	r := &Reader{store: cfg.Store, source: cfg.Source, auth: cfg.Auth, usage: cfg.Usage, memory: cfg.Memory}
 	w := &writer{Reader: r, node: cfg.Node, plans: cfg.Plans, analyzer: cfg.Analyzer, logger: cfg.Logger, previews: cfg.Previews,
+		retries:   &mitigationRetries{cancels: map[retryKey]context.CancelFunc{}},
 		directory: cfg.Clients, checker: &warnings.Checker{
 			Impact:  &impact.Checker{Usage: cfg.Usage.List, Clients: cfg.Clients.Connected},
 			Clients: cfg.Clients, Auth: cfg.Auth, Analyzer: cfg.Analyzer, DescribeProposal: DescribeProposal,
@@ -106,3 +108,6 @@ func New(cfg Config) *Operations {
 		Usage:        Usage{r},
 	}
 }
+
+// Close ends the work that outlasts its requests.
+func (o *Operations) Close() { o.Items.retries.close() }

@@ -89,9 +89,10 @@ type commandBuilder struct {
 	build      func(*fsm.State) (fsm.Command, error)
 	readsState bool
 	// selectsFlags is set if build reads the state only to select the flags of a kill or an unkill. The rest of its command is then the
-	// same
-	// for a replay.
+	// same for a replay.
 	selectsFlags bool
+	// isMitigation is set if the command will be one. build may then be called again after the write has failed; see writer.mitigate.
+	isMitigation bool
 
 	// flagRevision, if not nil, receives from build the revision of the flag that its PutFlag copies. A direct write then expects that
 	// revision, so that it cannot overwrite a concurrent edit.
@@ -100,11 +101,11 @@ type commandBuilder struct {
 
 // fixedCommand returns the commandBuilder of a request that does not depend on the state.
 func fixedCommand(c fsm.Command) commandBuilder {
-	return commandBuilder{build: func(*fsm.State) (fsm.Command, error) { return c, nil }}
+	return commandBuilder{build: func(*fsm.State) (fsm.Command, error) { return c, nil }, isMitigation: isMitigation(c)}
 }
 
 // computedCommand returns the commandBuilder of a request that depends on the state. build receives a state that contains every
-// acknowledged write, which costs a quorum round trip. It is called at most once, and not for a replayed request, so all reads of the state
+// acknowledged write, which costs a quorum round trip. It is not called for a replayed request, so all reads of the state
 // belong inside it. Its errors are stored under the request ID, like those of fsm.Apply.
 func computedCommand(build func(*fsm.State) (fsm.Command, error)) commandBuilder {
 	return commandBuilder{build: build, readsState: true}

@@ -136,14 +136,16 @@ func GetSchedule(env *fsm.Environment, id string) (*hoistv1.Schedule, error) {
 func (s Schedules) moveSchedule(
 	ctx context.Context, req Request, scope model.Scope, ids []string, command func(*model.Schedule) fsm.Command,
 ) (*hoistv1.ScheduleReceipt, error) {
-	receipt, err := s.write(ctx, req, computedCommand(func(state *fsm.State) (fsm.Command, error) {
+	builder := computedCommand(func(state *fsm.State) (fsm.Command, error) {
 		env, err := source.FindEnvironment(state, scope)
 		if err != nil {
 			return nil, err
 		}
 		commands, err := scheduleCommands(env, ids, command)
 		return asOneCommand(scope, commands), err
-	}))
+	})
+	builder.isMitigation = isMitigation(command(&model.Schedule{}))
+	receipt, err := s.write(ctx, req, builder)
 	if err != nil {
 		return nil, err
 	}

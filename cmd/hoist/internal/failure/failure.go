@@ -147,7 +147,7 @@ var advice = map[string]struct {
 	code int
 	try  string
 }{
-	"NO_QUORUM":          {ExitUnavailable, "hoist cluster status; evaluations keep working meanwhile"},
+	"NO_QUORUM":          {ExitUnavailable, "hoist doctor, which says how to recover; evaluations keep working meanwhile"},
 	"NOT_LEADER":         {ExitUnavailable, "hoist cluster status; evaluations keep working meanwhile"},
 	"READ_ONLY_DISK":     {ExitUnavailable, "free space on the leader's disk (hoist cluster status shows all disks); no restart is needed"},
 	"NOT_READY":          {ExitUnavailable, ""},

@@ -59,6 +59,7 @@ var (
 		"internal/system/backoff",
 		"internal/format/sdkfile",
 		"internal/format/serveraddr",
+		"internal/system/dialer",
 		"internal/format/schemabounds",
 		"internal/format/knownfields",
 	}
@@ -88,6 +89,7 @@ var restrictions = []restriction{
 	{folder: "internal/format/shortform", imports: sdkPackages, modules: []string{strictJSONModule}, pure: true},
 	{folder: "internal/system/atomicfile", imports: noImports, modules: noImports},
 	{folder: "internal/system/backoff", imports: noImports, modules: noImports},
+	{folder: "internal/system/dialer", imports: noImports, modules: noImports},
 	{folder: "internal/format/sdkfile", imports: noImports, modules: noImports},
 	{folder: "internal/format/serveraddr", imports: noImports, modules: noImports},
 	{folder: "internal/format/knownfields", imports: noImports, modules: noImports},

@@ -24,7 +24,7 @@ func (s *Server) canDetach(r *http.Request, follow *hoistv1.FollowRequest) bool 
 }
 
 // detach lets net/http write the response header, and then continues the stream on the bare connection. An idle subscriber then has no
-// goroutine and no buffers. Nothing reads the connection, so a client that has left is noticed when a progress mark fails, within 4 s.
+// goroutine and no buffers. Nothing reads the connection, so a client that has left is noticed when a progress mark fails, within 2 s.
 //
 // If detach returns false, the stream is still attached to its request.
 func (s *fastSubscriber) detach() bool {
@@ -84,7 +84,7 @@ func (d *detachedSubscriber) sendReady() (parked bool, err error) {
 			err = &model.Error{Kind: model.KindInternal, Op: "follow", Detail: "internal error", Err: apierror.Panic(caught)}
 		}
 	}()
-	return d.subscription.sendFrames(d.ctx, (*stream.Cursor).Poll, d.send)
+	return d.subscription.sendFrames(d.ctx, (*stream.Cursor).Poll, &d.sent)
 }
 
 // detachedStreams tracks the connections that http.Server.Shutdown no longer knows.

@@ -98,7 +98,7 @@ func TestFastFollow_MatchesConnectHandler(t *testing.T) {
 							strings.Repeat("a", size)+`"}],"default":{"variant":"a"}}`)
 						synctest.Wait()
 					}
-					time.Sleep(700 * time.Millisecond)
+					time.Sleep(710 * time.Millisecond) // no write coincides with a mark
 				}
 				if c.revoke {
 					n.RevokeToken(t, "srv")

@@ -20,10 +20,13 @@ import (
 	"github.com/hoistflags/hoist/transport/stream"
 )
 
-const frameContentType = "application/connect+proto"
+const (
+	protoStreamType = "application/connect+proto"
+	jsonStreamType  = "application/connect+json"
+)
 
-// fastFollow serves SyncService.Follow without a Connect handler for clients that use the Connect protocol with protobuf, as the Go SDK and
-// edges do. Each frame is then one write of bytes that all subscribers share. Other requests go to next.
+// fastFollow serves SyncService.Follow without a Connect handler for clients that use the Connect protocol, as the SDKs and edges do, so
+// that their streams can be detached. Other requests go to next.
 func (s *Server) fastFollow(next http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if out, ok := w.(*limit.Writer); ok {
@@ -33,7 +36,7 @@ func (s *Server) fastFollow(next http.Handler) http.Handler {
 			next.ServeHTTP(w, r)
 			return
 		}
-		p := &fastSubscriber{server: s, sent: frameStream{ResponseWriter: w}, startedAt: time.Now()}
+		p := &fastSubscriber{server: s, sent: *newFrameStream(w, r), startedAt: time.Now()}
 		if detachable, err := p.begin(r); err != nil {
 			p.finish(r.Context(), err)
 		} else if !detachable || !p.detach() {
@@ -53,8 +56,13 @@ type fastSubscriber struct {
 	subscription *subscription
 }
 
-// streamingRequest selects the format of Connect's error writer.
-var streamingRequest = &http.Request{Method: http.MethodPost, Header: http.Header{"Content-Type": {frameContentType}}}
+// contentType returns the type of the request, and so of the response.
+func (s *fastSubscriber) contentType() []string {
+	if s.sent.isJSON {
+		return []string{jsonStreamType}
+	}
+	return []string{protoStreamType}
+}
 
 // finish ends the stream, with err if it is not nil, and counts and logs the call.
 func (s *fastSubscriber) finish(ctx context.Context, err error) {
@@ -62,7 +70,8 @@ func (s *fastSubscriber) finish(ctx context.Context, err error) {
 	if err != nil {
 		failed = s.server.connectError(err)
 		// The error is the last message of the stream. The client may have disconnected already.
-		_ = connect.NewErrorWriter().Write(apierror.Unfailing{ResponseWriter: &s.sent}, streamingRequest, failed)
+		format := &http.Request{Method: http.MethodPost, Header: http.Header{"Content-Type": s.contentType()}}
+		_ = connect.NewErrorWriter().Write(apierror.Unfailing{ResponseWriter: &s.sent}, format, failed)
 	} else {
 		_ = s.sent.send(endOfStream, false) // the client may have disconnected
 	}
@@ -72,8 +81,9 @@ func (s *fastSubscriber) finish(ctx context.Context, err error) {
 // isFastFollow reports whether the request uses no Connect feature other than message envelopes.
 func isFastFollow(r *http.Request) bool {
 	encoding := auth.Header(r.Header, "Connect-Content-Encoding", "identity")
-	return r.Method == http.MethodPost && auth.Header(r.Header, "Content-Type", "") == frameContentType && encoding == "identity" &&
-		auth.Header(r.Header, "Connect-Timeout-Ms", "") == ""
+	contentType := auth.Header(r.Header, "Content-Type", "")
+	isConnect := r.Method == http.MethodPost && (contentType == protoStreamType || contentType == jsonStreamType)
+	return isConnect && encoding == "identity" && auth.Header(r.Header, "Connect-Timeout-Ms", "") == ""
 }
 
 // endOfStream is the message that ends a stream without an error.
@@ -84,7 +94,7 @@ func (s *fastSubscriber) serve(ctx context.Context) error {
 	defer s.subscription.close()
 	ctx, leave := s.server.auth.Streams.Guard(ctx, s.caller.Token)
 	defer leave()
-	_, err := s.subscription.sendFrames(ctx, (*stream.Cursor).Next, s.send)
+	_, err := s.subscription.sendFrames(ctx, (*stream.Cursor).Next, &s.sent)
 	return streamError(ctx, err)
 }
 
@@ -95,23 +105,24 @@ func (s *fastSubscriber) begin(r *http.Request) (detachable bool, err error) {
 		return false, err
 	}
 	var follow hoistv1.FollowRequest
-	if err := readEnvelope(r.Body, &follow); err != nil {
+	var codec connect.Codec = protoCodec{}
+	if s.sent.isJSON {
+		codec = jsonCodec{}
+	}
+	if err := readEnvelope(r.Body, &follow, codec); err != nil {
 		return false, err
 	}
 	if err := s.caller.May(auth.Procedures[hoistv1connect.SyncServiceFollowProcedure], follow.GetEnvironment()); err != nil {
 		return false, err
 	}
-	s.sent.Header()["Content-Type"] = []string{frameContentType}
-	s.subscription, err = s.server.subscribe(r.Context(), s.caller, r.RemoteAddr, &follow)
-	return s.server.canDetach(r, &follow), err
-}
-
-func (s *fastSubscriber) send(f *stream.Frame, more bool) error {
-	return s.sent.send(f.Envelope(), more)
+	s.sent.Header()["Content-Type"] = s.contentType()
+	detachable = s.server.canDetach(r, &follow)
+	s.subscription, err = s.server.subscribe(r.Context(), s.caller, r.RemoteAddr, &follow, detachable)
+	return detachable, err
 }
 
 // readEnvelope decodes the single enveloped message that body must contain.
-func readEnvelope(body io.Reader, into proto.Message) error {
+func readEnvelope(body io.Reader, into proto.Message, codec connect.Codec) error {
 	var head [5]byte
 	if _, err := io.ReadFull(body, head[:]); err != nil {
 		return &model.Error{Kind: model.KindMalformed, Op: "read", Target: "request", Detail: "the stream's request is missing", Err: err}
@@ -130,7 +141,7 @@ func readEnvelope(body io.Reader, into proto.Message) error {
 	if err == nil {
 		_, err = io.ReadFull(body, head[:1])
 		if errors.Is(err, io.EOF) {
-			err = proto.Unmarshal(data, into)
+			err = codec.Unmarshal(data, into)
 		} else {
 			err = errors.New("unexpected data after the request")
 		}
@@ -145,27 +156,4 @@ func readEnvelope(body io.Reader, into proto.Message) error {
 		}
 	}
 	return nil
-}
-
-// frameStream is a ResponseWriter that sends its header only once, with the first message.
-type frameStream struct {
-	http.ResponseWriter
-	started bool // the header was sent
-}
-
-// WriteHeader does nothing after the first message, so that an error can follow messages on the same stream.
-func (s *frameStream) WriteHeader(status int) {
-	if !s.started {
-		s.started = true
-		s.ResponseWriter.WriteHeader(status)
-	}
-}
-
-// send writes one message and flushes it, unless more follow immediately.
-func (s *frameStream) send(envelope []byte, more bool) error {
-	s.started = true
-	if _, err := s.Write(envelope); err != nil || more {
-		return err
-	}
-	return http.NewResponseController(s.ResponseWriter).Flush()
 }

@@ -132,7 +132,7 @@ func TestFollow_WaitsForLaggingServer(t *testing.T) {
 	})
 }
 
-func TestFollow_SendsProgressEverySecond(t *testing.T) {
+func TestFollow_SendsProgressTwiceASecond(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		n := apitest.NewGoldenNode(t)
 		n.DataAge = 70 * time.Millisecond
@@ -147,8 +147,8 @@ func TestFollow_SendsProgressEverySecond(t *testing.T) {
 			mark := f.nextFrame().GetProgress()
 			require.EqualValues(t, 43, mark.GetRevision(), "a change elsewhere moves the mark")
 			require.EqualValues(t, 70, mark.GetAgeMs())
-			require.EqualValues(t, 2000, mark.GetLateAfterMs())
-			require.Equal(t, time.Duration(i+1)*time.Second, time.Since(began))
+			require.EqualValues(t, 1000, mark.GetLateAfterMs())
+			require.Equal(t, time.Duration(i+1)*500*time.Millisecond, time.Since(began))
 		}
 	})
 }

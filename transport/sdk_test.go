@@ -106,9 +106,9 @@ func TestReplica_KeepsHealthyStreamBehindEdges(t *testing.T) {
 			r, err := client.OpenReplica(client.ReplicaConfig{Addresses: []string{"http://node"}, HTTPClient: web, Environment: "dev"})
 			require.NoError(t, err)
 			defer r.Close()
-			time.Sleep(time.Minute + 900*time.Millisecond) // the next hop's marks come just before this one's
+			time.Sleep(time.Minute + 450*time.Millisecond) // the next hop's marks come just before this one's
 			require.Equal(t, 1, connections.dialCount())
-			require.Equal(t, time.Duration(hop)*2*time.Second, r.LateAfter())
+			require.Equal(t, time.Duration(hop)*time.Second, r.LateAfter())
 			var stopEdge func()
 			web, stopEdge = startEdgeOf(t, r)
 			defer stopEdge()

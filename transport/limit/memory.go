@@ -67,6 +67,9 @@ func (m *Memory) Budget() int64 { return m.budget }
 // Held runs a garbage collection and returns the bytes in use.
 func (m *Memory) Held() int64 { return m.held(true) }
 
+// IsFull reports whether the heap exceeded the budget at the last garbage collection. A nil Memory has no limit.
+func (m *Memory) IsFull() bool { return m != nil && m.Limited() && m.held(false) > m.budget }
+
 // ReserveStream reserves memory for a new stream, and reports whether the budget holds it. The caller calls release after the first
 // message, from when on the stream counts as part of the heap. Further calls of release have no effect. A nil Memory has no limit.
 func (m *Memory) ReserveStream(bytes int64) (release func(), ok bool) {

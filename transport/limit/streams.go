@@ -56,6 +56,27 @@ func (s *Streams) Open(name string, page bool) (leave func(), err error) {
 	return func() { s.open.Add(-1); gauge.Dec() }, nil
 }
 
+const (
+	// minStreams is the number of streams that are admitted whatever the memory, so that a server that its state has filled still serves.
+	minStreams = 256
+	// attachedBytes is the memory of a stream that keeps the goroutines and buffers of its request.
+	attachedBytes = 64 << 10
+)
+
+// AdmitLoading admits an open stream that begins with a snapshot, or rejects it with OVERLOADED. The caller must call loaded when the
+// snapshot has been sent. A detached stream, as of an SDK, needs so little that it is rejected only if the heap is full. Slow readers of
+// other kinds therefore cannot keep an SDK from starting.
+func (s *Streams) AdmitLoading(memory *Memory, isDetached bool) (loaded func(), err error) {
+	if s.open.Load() <= minStreams || isDetached && !memory.IsFull() {
+		return func() {}, nil
+	}
+	if loaded, ok := memory.ReserveStream(attachedBytes); ok {
+		return loaded, nil
+	}
+	return nil, &model.Error{Kind: model.KindOverloaded, Op: "open stream", Target: "follow",
+		Detail: "this server has no memory for another subscriber; retry later or on another server, or raise its memory limit"}
+}
+
 // Lifetime returns a stream lifetime with ±20 % jitter, so that streams opened together do not end together.
 func (s *Streams) Lifetime() time.Duration {
 	return time.Duration(float64(s.age) * (0.8 + 0.4*rand.Float64()))

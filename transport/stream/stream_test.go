@@ -86,11 +86,8 @@ func nextFrame(t *testing.T, c *stream.Cursor) *stream.Frame {
 
 func decodeFrame(t *testing.T, f *stream.Frame) *hoistv1.FollowResponse {
 	t.Helper()
-	binary, _ := stream.Codecs()
-	data, err := binary.Marshal(f)
-	require.NoError(t, err)
 	m := new(hoistv1.FollowResponse)
-	require.NoError(t, proto.Unmarshal(data, m))
+	require.NoError(t, proto.Unmarshal(f.Envelope()[5:], m))
 	return m
 }
 

@@ -108,8 +108,8 @@ func describeMutedPages(r *model.Rollout) string {
 		return "browsers hide errors of " + r.Candidate + ": its pages load scripts from another origin without crossorigin. " +
 			"Add that attribute, also for chunks, and start again with `--supersede`"
 	case fraction(pageerrors.MutedHook, 1) > maxMutedPages:
-		return "the browser SDK cannot see the errors that the pages' version of React or its router catches. " +
-			"Update the SDK and start again with `--supersede`, or check the feature yourself"
+		return "the browser SDK cannot see the errors that the pages' version of React, Vue or their router catches. " +
+			"Update the SDK, keep console.error in the build, and start again with `--supersede`, or check the feature yourself"
 	}
 	return ""
 }

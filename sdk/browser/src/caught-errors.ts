@@ -1,6 +1,8 @@
 // Finds the errors that never pass the wrapper of `console.error`. Next.js binds that function before any code of the application runs,
-// and React Router does not log the error of a loader. Only React's internal fields lead to the root and to the router.
+// React Router does not log the error of a loader, and an error tracker's options for the root replace React's own reports. Only React's
+// internal fields lead to the root and to the router.
 import { Component, version } from "react";
+import { keepsLogging } from "./hidden-errors.js";
 import type { Tracker } from "./tracker.js";
 
 interface RouterState {
@@ -15,6 +17,7 @@ interface Router {
 interface Root {
   current?: Fiber;
   onCaughtError?: (error: unknown, info: unknown) => void;
+  onUncaughtError?: (error: unknown, info: unknown) => void;
 }
 
 interface Fiber {
@@ -44,15 +47,16 @@ export class CaughtErrors extends Component<{ tracker?: Tracker }> {
     let fiber = this._reactInternals;
     while (fiber?.return) fiber = fiber.return;
     const root = fiber?.stateNode;
-    const handler = root?.onCaughtError;
     // Next.js throws to redirect, to show its page for 404, and to render on the client. A router throws a response for that page.
     const report = (error: unknown): void => {
       const { digest, status } = Object(error) as { digest: string; status: number };
       if (!/^(NEXT|BAILOUT)_/.test(digest) && (error instanceof Error || !(status < 500))) tracker.reportError(error);
     };
     const reportRouter = (state?: RouterState): void => Object.values(state?.errors ?? {}).forEach(report);
-    if (handler) {
-      root.onCaughtError = (error, info) => {
+    for (const name of ["onCaughtError", "onUncaughtError"] as const) {
+      const handler = root?.[name];
+      if (!handler) continue;
+      root[name] = (error, info) => {
         report(error);
         handler(error, info);
       };
@@ -62,7 +66,8 @@ export class CaughtErrors extends Component<{ tracker?: Tracker }> {
       const router = findRouter(root?.current);
       reportRouter(router?.state);
       if (router && !router.subscribe?.(reportRouter)) return true; // it keeps a set of listeners
-      return !root?.current || (!handler && version > "19"); // earlier versions call `console.error`
+      if (!root?.current) return true;
+      return !root.onCaughtError && (version > "19" || !keepsLogging()); // earlier versions call `console.error`
     };
     return null;
   }

@@ -1,15 +1,13 @@
-/** Passes on the errors that nothing catches, and those that a framework catches and logs. `source` is the text of an error event. */
-export function watchErrors(signal: AbortSignal, report: (error: unknown, source?: string) => void): void {
+import { installHooks, listeners, type Report } from "./hidden-errors.js";
+
+/** Passes on the errors that nothing catches, and those that a framework catches. `source` is the text of an error event. */
+export function watchErrors(signal: AbortSignal, report: Report): void {
   // Without capture, which would add images that fail to load.
   addEventListener("error", (event) => report(event.error, `${event.message} ${event.filename}`), { signal });
   addEventListener("unhandledrejection", (event) => report(event.reason), { signal });
-  // The wrapper stays after the signal, because another library may have wrapped it since.
-  const log = console.error;
-  console.error = (...values: unknown[]) => {
-    log.apply(console, values);
-    // Angular logs "ERROR" and what it has caught. Its HttpErrorResponse is not an Error.
-    values.forEach((value, i) => !signal.aborted && (value instanceof Error || values[i - 1] === "ERROR") && report(value));
-  };
+  listeners.add(report);
+  signal.addEventListener("abort", () => listeners.delete(report));
+  installHooks();
 }
 
 /** Reports whether an error says nothing about a feature. Healthy ones cancel requests, and resize elements in a ResizeObserver. */

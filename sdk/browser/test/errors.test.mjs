@@ -36,29 +36,45 @@ describe("page errors", { concurrency: 3 }, () => {
     // Simulates a release of React that has renamed the field.
     scripts["react-next"] = scripts.react.replace("this._reactInternals", "this._renamed");
     assert.notEqual(scripts["react-next"], scripts.react);
+    scripts["vue-next"] = scripts["vue+no-console"].replace(/__VUE_INSTANCE_SETTERS__(?=")|data-v-app(?=")/g, "renamed");
   });
   after(async () => {
     await Promise.all([browser?.close(), hoist?.stop(), site?.stop()]);
     rmSync(project, { recursive: true, force: true });
   });
 
-  for (const [framework, faults] of Object.entries({
-    plain: ["handler", "promise"],
-    react: ["render", "click", "loader"],
-    "react-18": ["render", "loader"],
-    vue: ["render", "click", "route"],
-    angular: ["render", "click", "route", "request"],
-  })) {
+  const inEveryForm = (framework, faults) => ["", "+sentry", "+no-console"].map((form) => [framework + form, faults]);
+  for (const [framework, faults] of [
+    ["plain", ["handler", "promise"]],
+    ["plain+no-console", ["handler"]],
+    ...inEveryForm("react", ["root", "render", "click", "loader"]),
+    ["react-18", ["render", "loader"]],
+    ...inEveryForm("vue", ["root", "render", "click", "route"]),
+    ["vue+sentry+no-console", ["root", "route"]],
+    ["angular", ["render", "click", "route", "request"]],
+    ["angular+sentry", ["render", "route", "request"]],
+    ["angular+no-console", ["render", "route"]],
+  ]) {
     test(`${framework}: a healthy feature reports no error`, async () => assert.deepEqual(await visit(own(framework)), ["exposed"]));
     for (const fault of faults) {
       test(`${framework}: reports an error in a ${fault}`, async () => {
-        assert.deepEqual(await visit(own(framework), { fault }, reports("error")), ["error", "exposed"]);
+        async function isDone(page, reported) {
+          await reports("error")(page, reported);
+          // Sentry still gets the error. It does not watch loaders.
+          if (framework.includes("+sentry") && fault !== "loader") await reaches("sentry")(page);
+        }
+        assert.deepEqual(await visit(own(framework), { fault }, isDone), ["error", "exposed"]);
       });
     }
   }
 
-  test("react: reports that its hook cannot be installed", async () => {
-    assert.deepEqual(await visit(own("react-next")), ["exposed", "hook"]);
+  for (const page of ["react-next", "react-18+no-console", "vue-next"]) {
+    test(`${page}: reports that its hook cannot be installed`, async () => assert.deepEqual(await visit(own(page)), ["exposed", "hook"]));
+  }
+
+  test("vue: reports an error after the page has replaced console.error", async () => {
+    const silence = "<script>console.error = () => {}</script>";
+    assert.deepEqual(await visit(own("vue") + silence, { fault: "render" }, reports("error")), ["error", "exposed"]);
   });
 
   for (const [name, html, expected, place] of [

@@ -8,13 +8,16 @@ import { bundle, project, read, repository, run } from "./install.mjs";
 import { until } from "./servers.mjs";
 
 const folder = "sdk/browser/test/frameworks";
-const dependenciesOf = (path) => JSON.parse(read(`${path}/package.json`)).dependencies;
-const specifiers = Object.entries(dependenciesOf(folder)).map(([name, version]) => `${name}@${version}`);
+const packageOf = (path) => JSON.parse(read(`${path}/package.json`));
+const specifiersOf = (dependencies) => Object.entries(dependencies).map(([name, version]) => `${name}@${version}`);
 
 /** The arguments of `install` for bundlePages and startNext. react-dom 18 would reject React 19 as its peer. */
-export const packages = { pages: ["--legacy-peer-deps", ...specifiers], next: [`next@${dependenciesOf("examples/nextjs-app").next}`] };
+export const packages = {
+  pages: ["--legacy-peer-deps", ...specifiersOf(packageOf(folder).dependencies)],
+  next: specifiersOf({ next: packageOf("examples/nextjs-app").dependencies.next, ...packageOf(folder).devDependencies }),
+};
 
-/** Returns classic scripts by the name of their framework. */
+/** Returns classic scripts by the name of their framework, to which the other forms add `+sentry` or `+no-console`. */
 export async function bundlePages() {
   cpSync(join(repository, folder), join(project, "frameworks"), { recursive: true });
   const snippets = [...read("docs/guides/sdk-browser.md").matchAll(/```[jt]s\n(.*?)```/gs)].map((match) => match[1]);
@@ -22,29 +25,34 @@ export async function bundlePages() {
     const snippet = snippets.find((text) => text.includes(module));
     writeFileSync(join(project, "frameworks", file), snippet);
   }
-  const production = {
+  const production = (name) => ({
     format: "iife",
     minify: true,
-    define: { "process.env.NODE_ENV": '"production"' },
+    define: { "process.env.NODE_ENV": '"production"', WITH_SENTRY: String(name.includes("+sentry")) },
+    drop: name.includes("+no-console") ? ["console"] : [],
     tsconfigRaw: { compilerOptions: { experimentalDecorators: true } },
-  };
+  });
   // React Router 8 needs React 19.
   const react18 = { alias: { react: "react-18", "react-dom": "react-dom-18", "react-router": "react-router-7" } };
   const pages = [
-    ["plain", "plain.js"],
-    ["react", "react.jsx"],
-    ["react-18", "react.jsx", react18],
-    ["vue", "vue.js"],
-    ["angular", "angular.ts"],
+    ...["plain", "plain+no-console"].map((name) => [name, "plain.js"]),
+    ...["react-18", "react-18+no-console"].map((name) => [name, "react.jsx", react18]),
+    ...["", "+sentry", "+no-console"].flatMap((form) => [
+      [`react${form}`, "react.jsx"],
+      [`vue${form}`, "vue.js"],
+      [`angular${form}`, "angular.ts"],
+    ]),
+    ["vue+sentry+no-console", "vue.js"],
   ];
-  const build = async ([name, file, options]) => [name, await bundle(`frameworks/${file}`, { ...production, ...options })];
+  const build = async ([name, file, options]) => [name, await bundle(`frameworks/${file}`, { ...production(name), ...options })];
   return Object.fromEntries(await Promise.all(pages.map(build)));
 }
 
 /** Builds and starts the Next.js application. `pathOf` returns the path and query of a visit. */
-export async function startNext() {
+export async function startNext({ removeConsole = false } = {}) {
   cpSync(join(repository, folder, "nextjs"), project, { recursive: true });
-  const [next, env] = [join(project, "node_modules/next/dist/bin/next"), { ...process.env, NEXT_TELEMETRY_DISABLED: "1" }];
+  const next = join(project, "node_modules/next/dist/bin/next");
+  const env = { ...process.env, NEXT_TELEMETRY_DISABLED: "1", REMOVE_CONSOLE: removeConsole ? "1" : "" };
   await run(process.execPath, [next, "build"], { env });
   const child = spawn(process.execPath, [next, "start", "--hostname", "127.0.0.1", "--port", "0"], { cwd: project, env });
   const exited = once(child, "exit");

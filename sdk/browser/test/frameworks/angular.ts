@@ -2,13 +2,16 @@
 import "zone.js";
 import "@angular/compiler";
 import { HttpErrorResponse } from "@angular/common/http";
-import { Component, enableProdMode } from "@angular/core";
+import { Component, enableProdMode, ErrorHandler } from "@angular/core";
 import { bootstrapApplication } from "@angular/platform-browser";
 import { provideRouter, RouterLink, RouterOutlet } from "@angular/router";
+import * as Sentry from "@sentry/angular";
 import { throwError } from "rxjs";
-import { fault, flag as key, reach } from "./feature.js";
-import "./provider.js";
+import { fault, flag as key, reach, sentryOptions } from "./feature.js";
 import { flag } from "./guide-angular.js";
+import { startProvider } from "./provider.js";
+
+declare const WITH_SENTRY: boolean;
 
 @Component({
   selector: "app-feature",
@@ -55,4 +58,7 @@ const routes = [
   { path: "", component: Checkout },
   { path: "cart", component: Cart, resolve: { total: () => reach("route") } },
 ];
-void bootstrapApplication(App, { providers: [provideRouter(routes)] });
+if (WITH_SENTRY) Sentry.init({ ...sentryOptions, integrations: [Sentry.browserTracingIntegration()] });
+const sentry = WITH_SENTRY ? [{ provide: ErrorHandler, useValue: Sentry.createErrorHandler() }] : [];
+void startProvider();
+void bootstrapApplication(App, { providers: [provideRouter(routes), ...sentry] });

@@ -1,7 +1,8 @@
 import { OpenFeature, ProviderEvents } from "@openfeature/web-sdk";
 import { flag, reach } from "./feature.js";
-import "./provider.js";
+import { startProvider } from "./provider.js";
 
+startProvider();
 const flags = OpenFeature.getClient();
 flags.addHandler(ProviderEvents.Ready, () => {
   if (!flags.getBooleanValue(flag, false)) return;

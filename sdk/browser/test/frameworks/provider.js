@@ -2,5 +2,6 @@ import { OpenFeature } from "@openfeature/web-sdk";
 import { HoistProvider } from "hoistflags-browser";
 import { context, options } from "./feature.js";
 
-OpenFeature.setProvider(new HoistProvider(options), context);
 window.OpenFeature = OpenFeature;
+
+export const startProvider = () => OpenFeature.setProviderAndWait(new HoistProvider(options), context);

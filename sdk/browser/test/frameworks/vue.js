@@ -1,9 +1,10 @@
 // The feature renders, is clicked, and navigates to a lazy route.
+import * as Sentry from "@sentry/vue";
 import { createApp, h, onMounted } from "vue";
 import { createMemoryHistory, createRouter, RouterLink, RouterView } from "vue-router";
-import { flag, reach } from "./feature.js";
-import "./provider.js";
+import { fault, flag, reach, sentryOptions } from "./feature.js";
 import { useFlag } from "./guide-vue.js";
+import { startProvider } from "./provider.js";
 
 const Feature = {
   setup() {
@@ -26,6 +27,15 @@ const routes = [
   { path: "/", component: Checkout },
   { path: "/cart", component: async () => (reach("route"), { render: () => reach("end") }) },
 ];
-createApp(RouterView)
-  .use(createRouter({ history: createMemoryHistory(), routes }))
-  .mount("#root");
+const Root = { render: () => (useFlag(flag).value ? reach("root") : "old") };
+
+const app = createApp(fault === "root" ? Root : RouterView);
+const router = createRouter({ history: createMemoryHistory(), routes });
+if (WITH_SENTRY) Sentry.init({ ...sentryOptions, app, integrations: [Sentry.browserTracingIntegration({ router })] });
+app.use(router);
+if (fault === "root") {
+  void startProvider().then(() => app.mount("#root")); // the very first render throws
+} else {
+  app.mount("#root");
+  void startProvider();
+}

@@ -90,6 +90,16 @@ func (v *EnvironmentView) Segment(key string) (record []byte, exact, known bool)
 	return withBase([]*itemVersion{version})[0].Record, version.delta == nil, true
 }
 
+// ExactSegment returns the record of a segment with all edits of single keys, which it must apply. It returns nil if the segment does not
+// exist, or may be larger than maxBytes.
+func (v *EnvironmentView) ExactSegment(key string, maxBytes int) []byte {
+	version, _ := v.version(model.ObjectSegment, key)
+	if version == nil || version.maxSize() > maxBytes {
+		return nil
+	}
+	return version.fullVersion().Record
+}
+
 // Rollout returns the rollout that owns an override if it had not ended. Only its plan is certain to be as it was.
 func (v *EnvironmentView) Rollout(x model.Override) (*model.Rollout, bool) {
 	kind, id := splitNode(x.Owner)

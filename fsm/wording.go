@@ -45,6 +45,7 @@ const (
 	detailUnknownTemplate       = "unknown-template"
 	detailWorkloadLimit         = "workload-limit"
 	detailAuthorLacksPermission = "author-lacks-permission"
+	detailNeedsApproval         = "needs-approval"
 )
 
 // withCode sets the Code of e and returns e.

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"log/slog"
 	"net/http"
+	"net/url"
 	"strconv"
 	"time"
 
@@ -30,6 +31,10 @@ func (i interceptor) WrapUnary(next connect.UnaryFunc) connect.UnaryFunc {
 		began := time.Now()
 		procedure := req.Spec().Procedure
 		caller, err := i.auth.Authorize(req.Header(), auth.Procedures[procedure], auth.EnvironmentOf(req.Any()))
+		otherUser := unexpectedUser(req.Header(), caller)
+		if otherUser != "" && needsExpectedUser(req.Any()) { // this precedes a missing permission, which it explains
+			err = unexpectedUserError(otherUser)
+		}
 		var res connect.AnyResponse
 		reading := err == nil && fsm.Reads(auth.Procedures[procedure].Verb)
 		if err == nil {
@@ -54,6 +59,9 @@ func (i interceptor) WrapUnary(next connect.UnaryFunc) connect.UnaryFunc {
 		}
 		if _, positioned := res.Any().(interface{ GetPosition() *hoistv1.Position }); reading && !positioned {
 			i.reportAge(res.Header(), caller, req)
+		}
+		if otherUser != "" {
+			res.Header().Set(headerActualUser, url.PathEscape(otherUser))
 		}
 		written, _ := res.Any().(interface{ GetReceipt() *hoistv1.Receipt })
 		var receipt *hoistv1.Receipt

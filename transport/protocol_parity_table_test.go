@@ -10,7 +10,7 @@ import (
 
 // connectOnlyWrites are the procedures that have no REST route. Writes that only REST has are cases without a Connect request.
 var connectOnlyWrites = []string{
-	"FlagService/SetArchived", "FlagService/EditTags", "SegmentService/EditMembers", "ManifestService/Apply",
+	"FlagService/SetArchived", "FlagService/EditTags", "FlagService/SetOwner", "SegmentService/EditMembers", "ManifestService/Apply",
 	"RolloutService/KillAll", "RolloutService/Freeze", "RolloutService/Unfreeze", "RolloutService/SetBudget",
 	"NotificationService/Reencrypt", "RouteService/Report", "SyncService/ReportUse",
 	"TokenService/Bootstrap", "TokenService/Create", "TokenService/Revoke", "SessionService/Open", "SessionService/Close",

@@ -387,6 +387,12 @@ func procedureReplayCases() []replayCase {
 		flag("Kill", `,"reason":"r"`, of("checkout", `,"reason":"s"`)), flag("Unkill", "", of("spare", "")),
 		flag("Delete", "", of("spare", "")),
 		{
+			pattern: "FlagService/SetOwner", write: fixedWrite(connectCall("FlagService/SetOwner", `{"keys":["checkout"],"owner":"a"}`)),
+			otherBody:     `{"keys":["checkout"],"owner":"b"}`,
+			rejectedWrite: fixedWrite(connectCall("FlagService/SetOwner", `{"keys":["fresh"],"owner":"a"}`)),
+			fixRejection:  sendingAll(restCall("POST", flagsPath, freshFlagJSON())),
+		},
+		{
 			pattern: "FlagService/EditTags", write: fixedWrite(connectCall("FlagService/EditTags", addTag("checkout", "a"))),
 			otherBody:     addTag("checkout", "b"),
 			rejectedWrite: fixedWrite(connectCall("FlagService/EditTags", addTag("fresh", "a"))),

@@ -23,16 +23,18 @@ type scopeDecision struct {
 
 // scopeDecisions lists the methods of each service.
 var scopeDecisions = map[string]scopeDecision{
-	"Audit":        {unlimited: "List Export Verify"},
-	"Backup":       {denied: "Backup Restore"},
-	"Change":       {unlimited: "Get List", limited: "Move"},
-	"Cluster":      {denied: "Status Members Join Remove Transfer Snapshot Finalize Keyring"},
-	"Delivery":     {unlimited: "ListClients Wait"},
-	"Environment":  {unlimited: "List", denied: "Create Delete SetPolicy Order"},
-	"Evaluation":   {unlimited: "Preview", filtered: "Evaluate EvaluateAll Watch Explain"},
-	"Event":        {filtered: "Record"},
-	"Experiment":   {unlimited: "Get List Watch ListMetrics Plan", limited: "Put Move Delete PutMetric DeleteMetric"},
-	"Flag":         {unlimited: "List Get History Stale Merge", limited: "Put SetEnabled SetArchived EditTags Kill Unkill Delete Restore"},
+	"Audit":       {unlimited: "List Export Verify"},
+	"Backup":      {denied: "Backup Restore"},
+	"Change":      {unlimited: "Get List", limited: "Move"},
+	"Cluster":     {denied: "Status Members Join Remove Transfer Snapshot Finalize Keyring"},
+	"Delivery":    {unlimited: "ListClients Wait"},
+	"Environment": {unlimited: "List", denied: "Create Delete SetPolicy Order"},
+	"Evaluation":  {unlimited: "Preview", filtered: "Evaluate EvaluateAll Watch Explain"},
+	"Event":       {filtered: "Record"},
+	"Experiment":  {unlimited: "Get List Watch ListMetrics Plan", limited: "Put Move Delete PutMetric DeleteMetric"},
+	"Flag": {
+		unlimited: "List Get History Stale Merge", limited: "Put SetEnabled SetArchived EditTags SetOwner Kill Unkill Delete Restore",
+	},
 	"Guard":        {unlimited: "Get List", limited: "Cancel Measure Accept"},
 	"Inbox":        {unlimited: "Get"},
 	"History":      {unlimited: "EvaluateAt Changes DiffRevert", limited: "Revert"},

@@ -207,7 +207,9 @@ func findCandidates(terms segmentIndex, events int, want model.AuditFilter) (set
 	narrowToTerm(termTarget, want.Target)
 	narrowToTerm(termCorrelation, want.Correlation)
 	narrowToTerm(termVerb, want.Verb)
-	narrowToTerm(termUser, want.User)
+	if want.User != "" {
+		narrow(func(one eventSet) error { return terms.markMatches(one, string(termUser), false, want.NamesUser) })
+	}
 	narrowToTerm(termEnvironment, want.Environment)
 	narrow(func(one eventSet) error {
 		return terms.markMatches(one, string(termTenant), false, want.IncludesTenant)

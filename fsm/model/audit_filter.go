@@ -33,8 +33,13 @@ func (f *AuditFilter) Matches(row *Audit) bool {
 	is := func(want, have string) bool { return want == "" || want == have }
 	return f.IncludesTenant(row.Tenant) &&
 		is(f.Environment, row.Environment) && is(f.Target, row.Target) && is(f.Correlation, row.Correlation) && is(f.Verb, row.Verb) &&
-		(f.User == "" || f.User == row.Actor.ID || f.User == row.Actor.Email || f.User == row.Actor.Owner) &&
+		(f.User == "" || f.NamesUser(row.Actor.ID) || f.NamesUser(row.Actor.Email) || f.NamesUser(row.Actor.Owner)) &&
 		(f.Below == 0 || row.Index < f.Below) && f.From <= row.At && (f.Until == 0 || row.At < f.Until) && MatchKey(f.KeyPattern, key)
+}
+
+// NamesUser reports whether a name is the filter's user, in any of its spellings.
+func (f *AuditFilter) NamesUser(name string) bool {
+	return name == f.User || normalizeName(name) == normalizeName(f.User)
 }
 
 // IncludesTenant reports whether the filter admits events of a tenant.

@@ -34,6 +34,7 @@ var Procedures = map[string]Permission{
 	hoistv1connect.FlagServicePutProcedure:         {Verb: fsm.PutFlag{}.Verb()},
 	hoistv1connect.FlagServiceSetEnabledProcedure:  {Verb: fsm.SetEnabled{}.Verb()},
 	hoistv1connect.FlagServiceEditTagsProcedure:    {Verb: fsm.PutFlag{}.Verb()},
+	hoistv1connect.FlagServiceSetOwnerProcedure:    {Verb: fsm.PutFlag{}.Verb()},
 	hoistv1connect.FlagServiceSetArchivedProcedure: {Verb: fsm.SetArchived{}.Verb()},
 	hoistv1connect.FlagServiceKillProcedure:        {Verb: fsm.Kill{}.Verb()},
 	hoistv1connect.FlagServiceUnkillProcedure:      {Verb: fsm.Unkill{}.Verb(), ByApply: true},

@@ -111,7 +111,8 @@ func encodeChange(v *operations.ChangeView, detail bool) *hoistv1.Change {
 		m.Notice = v.Change.Notice
 	}
 	m.Hold = wire.EncodeHold(v.Change.Hold)
-	m.NeedsOperator, m.ReviewPermission = v.NeedsOperator(), v.ReviewPermission()
+	m.NeedsOperator, m.Progress = v.NeedsOperator(), v.Progress(m.GetBlockers())
+	m.ReviewPermission = v.ReviewPermission(m.GetProgress())
 	if detail {
 		m.DiffHash = v.ReviewHash()
 	}

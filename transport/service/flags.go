@@ -111,6 +111,12 @@ func (s FlagService) SetEnabled(ctx context.Context, r *hoistv1.SetEnabledReques
 
 // SetArchived archives or unarchives a flag. An archived flag is stored but not served.
 func (s FlagService) SetArchived(ctx context.Context, r *hoistv1.SetArchivedRequest) (*hoistv1.FlagReceipt, error) {
+	if len(r.GetKeys()) > 0 {
+		return callWrite(ctx, s.handler, r, s.ops.SetAllArchived)
+	}
+	if err := checkNeedsKeys(r.GetConfirmedKeys(), r.GetBaseRevision()); err != nil {
+		return nil, err
+	}
 	return s.writeFlag(ctx, r, r.GetKey(), func(req operations.Request, flag operations.ItemRef) (*hoistv1.Receipt, error) {
 		return s.ops.SetArchived(ctx, req, flag.Scope, flag.Key, r.GetArchived())
 	})
@@ -124,8 +130,13 @@ func (s FlagService) Kill(ctx context.Context, r *hoistv1.KillRequest) (*hoistv1
 		return nil, err
 	}
 	kill := s.ops.Kill
-	if r.GetUpdate() {
+	switch {
+	case r.GetUpdate() && r.GetSkipUnkillable():
+		return nil, rest.Malformed("skipUnkillable", "cannot be combined with update; omit one of them")
+	case r.GetUpdate():
 		kill = s.ops.UpdateKill
+	case r.GetSkipUnkillable():
+		kill = s.ops.KillWherePossible
 	}
 	out, err := kill(ctx, req, scope, operations.Selection{Key: r.GetKey(), Keys: r.GetKeys(), Tag: r.GetTag(), All: r.GetAll()},
 		r.GetReason())
@@ -151,6 +162,12 @@ func (s FlagService) Unkill(ctx context.Context, r *hoistv1.UnkillRequest) (*hoi
 
 // Delete deletes a flag and its overrides. It fails if another object refers to the flag.
 func (s FlagService) Delete(ctx context.Context, r *hoistv1.DeleteFlagRequest) (*hoistv1.FlagReceipt, error) {
+	if len(r.GetKeys()) > 0 {
+		return callWrite(ctx, s.handler, r, s.ops.DeleteAll)
+	}
+	if err := checkNeedsKeys(r.GetConfirmedKeys(), r.GetBaseRevision()); err != nil {
+		return nil, err
+	}
 	return s.writeFlag(ctx, r, r.GetKey(), func(req operations.Request, flag operations.ItemRef) (*hoistv1.Receipt, error) {
 		return s.ops.Delete(ctx, req, flag)
 	})
@@ -171,6 +188,11 @@ func (s FlagService) History(ctx context.Context, r *hoistv1.HistoryRequest) (*h
 // EditTags adds tags to and removes tags from several flags atomically.
 func (s FlagService) EditTags(ctx context.Context, r *hoistv1.EditTagsRequest) (*hoistv1.FlagReceipt, error) {
 	return callWrite(ctx, s.handler, r, s.ops.EditTags)
+}
+
+// SetOwner gives several flags one owner atomically.
+func (s FlagService) SetOwner(ctx context.Context, r *hoistv1.SetOwnerRequest) (*hoistv1.FlagReceipt, error) {
+	return callWrite(ctx, s.handler, r, s.ops.SetOwner)
 }
 
 // Stale lists the flags that can probably be removed, with the reasons.
@@ -195,6 +217,14 @@ func (s FlagService) writeFlag(
 		return nil, err
 	}
 	return s.withState(&hoistv1.FlagReceipt{Receipt: receipt}, scope, key), nil
+}
+
+// checkNeedsKeys rejects the options of a bulk removal in a request for one flag, which would ignore them.
+func checkNeedsKeys(confirmedKeys []string, baseRevision uint64) error {
+	if len(confirmedKeys) > 0 || baseRevision > 0 {
+		return rest.Malformed("keys", "confirmedKeys and baseRevision need keys; with key, use write.confirmed and write.expectedRevision")
+	}
+	return nil
 }
 
 // withState adds a flag to the response of its write, and returns the response. The key of a bulk write is empty and adds nothing.

@@ -172,8 +172,9 @@ func (s promotionService) lastPromotionInto(state *fsm.State, caller auth.Caller
 // encodePromotion returns the message of a promotion without its items, because describing thousands costs more than executing them.
 func encodePromotion(v *operations.ChangeView, detail bool) *hoistv1.Promotion {
 	m := wire.EncodePromotion(v.State, v.Environment, v.Change, detail)
-	m.ReviewPermission, m.Hold = v.ReviewPermission(), wire.EncodeHold(v.Change.Hold)
-	m.Allowed, m.Blockers = v.AllowedActions(), v.Blockers()
+	m.Allowed, m.Blockers, m.Hold = v.AllowedActions(), v.Blockers(), wire.EncodeHold(v.Change.Hold)
+	m.Progress = v.Progress(m.GetBlockers())
+	m.ReviewPermission = v.ReviewPermission(m.GetProgress())
 	if len(m.GetBlockers()) == 0 {
 		m.Notice = v.Change.Notice
 	}

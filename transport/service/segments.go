@@ -28,6 +28,7 @@ func (s segmentService) List(ctx context.Context, r *hoistv1.ListSegmentsRequest
 		return nil, err
 	}
 	records, budget := env.Segments(), s.ops.NewResponseBudget(ctx)
+	mention := operations.Mention{Key: r.GetMentions(), IgnoreCase: r.GetIgnoreCase()}
 	out := &hoistv1.ListSegmentsResponse{Position: s.position(state)}
 	for _, record := range records[operations.PageStart(len(records), r.GetPageToken(), func(i int) string { return records[i].Key }):] {
 		if len(out.Segments) == size {
@@ -39,7 +40,7 @@ func (s segmentService) List(ctx context.Context, r *hoistv1.ListSegmentsRequest
 		}
 		segment := record.Segment()
 		if !operations.ContainsQuery(r.GetQuery(), segment.Key, segment.Name, segment.Description) ||
-			r.GetMentions() != "" && !operations.SegmentMentions(segment, r.GetMentions()) {
+			mention.Key != "" && !mention.IsInSegment(segment) {
 			continue
 		}
 		summary := &hoistv1.SegmentSummary{Included: int32(len(segment.Include)), Excluded: int32(len(segment.Exclude))}

@@ -19,7 +19,7 @@ func EncodeChange(env *fsm.Environment, c *fsm.Change, detail bool) *hoistv1.Cha
 		ExecutedAt: optionalMillis(c.ExecutedAt), ExecutedRevision: c.Executed, Cause: causeOfChange(c), CorrelationId: c.Correlation,
 		Revision: c.Revision, Allowed: c.ActionNames(), Guard: EncodeChangeGuard(env, c), Reviewers: c.Reviewers,
 		StartAt: optionalMillis(c.StartAt), RevertedPromotionId: c.Reverts, WrittenFlags: writtenFlags(c), AutoApply: c.AutoApply,
-		TriggeredBy: c.TriggeringLogins(),
+		TriggeredBy: c.TriggeringLogins(), UsedSegments: usedSegments(c),
 	}
 	for _, editor := range c.Editors {
 		m.Editors = append(m.Editors, EncodeActor(editor))
@@ -57,6 +57,19 @@ func EncodePromotion(state *fsm.State, env *fsm.Environment, c *fsm.Change, deta
 		m.Events = encodeChangeEvents(c)
 	}
 	return m
+}
+
+// usedSegments returns the keys of the segments that the items of an open request would use.
+func usedSegments(c *fsm.Change) (keys []string) {
+	if c.Footprint == nil {
+		return nil
+	}
+	for _, node := range c.Footprint.Uses {
+		if key, isSegment := strings.CutPrefix(node, "segment/"); isSegment {
+			keys = append(keys, key)
+		}
+	}
+	return keys
 }
 
 // writtenFlags returns the keys of the first flags that an open request or a scheduled promotion writes.

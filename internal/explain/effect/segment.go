@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"github.com/hoistflags/hoist/evaluator"
+	"github.com/hoistflags/hoist/fsm"
 	"github.com/hoistflags/hoist/fsm/model"
 	"github.com/hoistflags/hoist/fsm/replay/canonical"
 	"github.com/hoistflags/hoist/fsm/replay/itemnode"
@@ -140,7 +141,7 @@ func (d *describer) segment(key string) *segmentPair {
 	pair.after, errAfter = outlineOf(after, exactAfter)
 	pair.known = knownBefore && knownAfter && errBefore == nil && errAfter == nil
 	if pair.changed && pair.before != nil && pair.after != nil {
-		pair.lists = pair.compareLists(d.write.MemberEdit(key))
+		pair.lists = pair.compareLists(d.write, key)
 	}
 	if d.segments == nil {
 		d.segments = map[string]*segmentPair{}
@@ -155,18 +156,19 @@ type listChange struct {
 	excluded, readmitted []string // of the exclude list
 }
 
-func (p *segmentPair) compareLists(edit evaluator.MemberEdit, isEdit bool) *listChange {
+func (p *segmentPair) compareLists(write *fsm.WriteEffect, key string) *listChange {
 	if cmp.Or(p.before.By, targetingKey) != cmp.Or(p.after.By, targetingKey) {
 		return nil
 	}
-	if isEdit {
+	if edit, isEdit := write.MemberEdit(key); isEdit {
 		return &listChange{included: edit.Append, dropped: edit.Remove}
 	}
-	if p.before.record == nil || p.after.record == nil || max(len(p.before.record), len(p.after.record)) > maxComparedBytes {
+	before, after := write.Before.ExactSegment(key, maxComparedBytes), write.After.ExactSegment(key, maxComparedBytes)
+	if before == nil || after == nil {
 		return nil
 	}
-	was, errBefore := evaluator.SegmentOf(p.before.record)
-	is, errAfter := evaluator.SegmentOf(p.after.record)
+	was, errBefore := evaluator.SegmentOf(before)
+	is, errAfter := evaluator.SegmentOf(after)
 	if errBefore != nil || errAfter != nil {
 		return nil
 	}

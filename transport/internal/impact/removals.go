@@ -21,12 +21,13 @@ type removal struct {
 	key         string
 	action      string // "deleting" and so on
 	clientsOnly bool   // only client tokens lose it
+	isArchived  bool   // its callers already use the default in their code
 }
 
 func (c *changes) removals() (list []removal) {
 	add := func(key, action string, clientsOnly bool) {
 		if old, _, ok := c.before.Flag(key); ok && !old.Archived() && (!clientsOnly || old.ClientVisible()) {
-			list = append(list, removal{key, action, clientsOnly})
+			list = append(list, removal{key: key, action: action, clientsOnly: clientsOnly})
 		}
 	}
 	for _, key := range c.deleted {
@@ -64,12 +65,27 @@ func (checker *Checker) findUses(ctx context.Context, env *fsm.Environment, remo
 	return checkRemovals(env, removals, checker.Usage(ctx, env, usage.Query{Window: window, Flags: true, Keys: keysOf(removals)}))
 }
 
-// FlagsInUse is [Checker.InUse] with one reason by key. It has none for a flag that can be removed.
+// FlagsInUse is [Checker.UsesByFlag] without the archived flags, whose removal changes no result.
 func (checker *Checker) FlagsInUse(ctx context.Context, env *fsm.Environment, action string, keys []string) map[string]string {
+	return checker.UsesByFlag(
+		ctx,
+		env,
+		action,
+		slices.DeleteFunc(slices.Clone(keys), func(key string) bool { return isArchived(env, key) }),
+	)
+}
+
+func isArchived(env *fsm.Environment, key string) bool {
+	f, _, exists := env.Snapshot().Flag(key)
+	return exists && f.Archived()
+}
+
+// UsesByFlag is [Checker.InUse] with one reason by key. It has none for a flag that no application needs.
+func (checker *Checker) UsesByFlag(ctx context.Context, env *fsm.Environment, action string, keys []string) map[string]string {
 	var removals []removal
 	for _, key := range keys {
-		if stored, exists := env.Flag(key); exists && !stored.Flag().Archived {
-			removals = append(removals, removal{key: key, action: action})
+		if _, exists := env.Flag(key); exists {
+			removals = append(removals, removal{key: key, action: action, isArchived: isArchived(env, key)})
 		}
 	}
 	if len(removals) == 0 {
@@ -161,6 +177,9 @@ func (r removal) describeUse(u *hoistv1.FlagUsage) string {
 	}
 	if len(u.GetThrough()) > 0 && !r.clientsOnly {
 		details += ", as a prerequisite of " + summarize(u.GetThrough(), ", ")
+	}
+	if r.isArchived {
+		return fmt.Sprintf("flag %s is archived, but is still evaluated by %s (%s)", r.key, summarize(slices.Compact(names), ", "), details)
 	}
 	return fmt.Sprintf("flag %s is evaluated by %s (%s); %s makes them use the default in their code",
 		r.key, summarize(slices.Compact(names), ", "), details, r.action)

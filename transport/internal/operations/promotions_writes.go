@@ -1,11 +1,14 @@
 package operations
 
 import (
+	"slices"
+	"strings"
 	"time"
 
 	"google.golang.org/protobuf/types/known/timestamppb"
 
 	"github.com/hoistflags/hoist/fsm"
+	"github.com/hoistflags/hoist/fsm/model"
 	hoistv1 "github.com/hoistflags/hoist/transport/api/hoist/v1"
 	"github.com/hoistflags/hoist/transport/wire"
 )
@@ -35,9 +38,29 @@ func ComparedItems(state *fsm.State, tenant string, r *hoistv1.ComparePromotionR
 		item := ChangedItem(fsm.ChangeItem{Kind: e.Kind, Key: e.Key, Change: e.Change, Before: e.Target, After: e.Source})
 		item.LastWrite = encodeItemWrite(fsm.LastWrite(source, target, e.Kind, e.Key))
 		item.Kept, item.Merged = merged[i].Reason, merged[i].Definition
+		if e.Kind == fsm.ItemSegment {
+			item.UsedBy = flagsUsingSegment(source, e.Key)
+		}
 		items = append(items, item)
 	}
 	return items
+}
+
+// flagsUsingSegment returns the sorted keys of the served flags that use a segment, directly or through other segments.
+func flagsUsingSegment(env *fsm.Environment, key string) (flags []string) {
+	segments := []string{key}
+	for i := 0; i < len(segments); i++ { // the list grows
+		for _, node := range env.Referrers(model.ObjectSegment, segments[i]) {
+			kind, referrer, _ := strings.Cut(node, "/")
+			switch {
+			case kind == string(model.ObjectSegment) && !slices.Contains(segments, referrer):
+				segments = append(segments, referrer)
+			case kind == string(model.ObjectFlag) && isServed(env, referrer):
+				flags = append(flags, referrer)
+			}
+		}
+	}
+	return sortedKeys(flags)
 }
 
 func encodeItemWrite(w *fsm.ItemWrite) *hoistv1.ItemWrite {

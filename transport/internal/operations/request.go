@@ -36,6 +36,8 @@ type Request struct {
 
 	keepsFlagsInUse bool // the builder of the command has dealt with the removals of flags in use, so they need no confirmation
 
+	confirmedRemovals []string // the keys of the flags that the write may remove although they are in use
+
 	objects namedObjects // what the write asks for, if its command omits the objects that need no change
 }
 

@@ -98,6 +98,22 @@ func encodeListedRollout(env *fsm.Environment, r *model.Rollout) (*hoistv1.Rollo
 	return m, nil
 }
 
+// replacementOf returns the ID of the rollout that has taken the place of a stopped one, or "".
+func replacementOf(env *fsm.Environment, stopped *model.Rollout) string {
+	if stopped.Phase != model.PhaseAborted && stopped.Phase != model.PhaseRolledBack {
+		return ""
+	}
+	for _, r := range env.Rollouts() {
+		if r.Flag != stopped.Flag || r.Controls != stopped.Controls {
+			continue
+		}
+		if r.Phase.Live() || r.Phase == model.PhaseCompleted && r.Revision > stopped.Revision {
+			return r.ID
+		}
+	}
+	return ""
+}
+
 // MovePartialAbort is an abort with a percentage.
 const MovePartialAbort = "abort-to"
 

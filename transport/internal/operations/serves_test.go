@@ -207,7 +207,7 @@ func TestChangeView_ReviewPermissionMatchesApproval(t *testing.T) {
 		permission := func() *hoistv1.ReviewPermission {
 			view, err := f.Changes.View(caller, id, operations.FindChange, nil)
 			require.NoError(t, err)
-			return view.ReviewPermission()
+			return view.ReviewPermission(view.Progress(view.Blockers()))
 		}
 		require.Equal(t, c.allowed, permission().GetAllowed(), c.grant.Owner)
 		require.Equal(t, c.allowed, permission().GetDenial() == nil, c.grant.Owner)

@@ -129,7 +129,7 @@ func TestMatchesFlagFilter_Mentions(t *testing.T) {
 		Clauses: []evaluator.Clause{{Attribute: "account", Operator: evaluator.OpIn, Values: []evaluator.Value{evaluator.Number(4711)}}}}
 	segment := &evaluator.Segment{Exclude: []string{"acme"}, Rules: []evaluator.SegmentRule{{If: []evaluator.Clause{nested}}}}
 	for key, want := range map[string]bool{"acme": true, "4711": true, "globex": false} {
-		require.Equal(t, want, operations.SegmentMentions(segment, key), key)
+		require.Equal(t, want, operations.Mention{Key: key}.IsInSegment(segment), key)
 	}
 }
 

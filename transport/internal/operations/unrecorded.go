@@ -24,6 +24,9 @@ const measurementGrace = 10 * time.Second
 // encodeRollout is wire.EncodeRollout for a response.
 func encodeRollout(env *fsm.Environment, r *model.Rollout, detail bool) (*hoistv1.Rollout, error) {
 	m, err := wire.EncodeRollout(env, r, detail)
+	if err == nil && detail {
+		m.ReplacedBy = replacementOf(env, r)
+	}
 	if err != nil || !r.Phase.Live() || r.WaitsFor(model.ReasonUnseen) { // a candidate that no user gets is not measured
 		return m, err
 	}

@@ -120,7 +120,7 @@ func (wr *writer) risksToConfirm(ctx context.Context, w *checkedWrite, p fsm.Pro
 		}
 	}
 	if after != nil {
-		risks = append(risks, wr.removalsInUse(ctx, env, after)...)
+		risks = append(risks, wr.removalsInUse(ctx, env, after, w.request.confirmedRemovals)...)
 	}
 	return risks
 }

@@ -13,9 +13,13 @@ import (
 // This file finds the flags that a write takes away from applications. It compares the environment with the result of a trial, so the
 // result is the same for a command, a batch, a restore and a promotion.
 
-// removalsInUse describes the flags that a trial has removed, and that applications may still evaluate.
-func (wr *writer) removalsInUse(ctx context.Context, before, after *fsm.Environment) problem.List {
-	removed := removedFlags(before, after)
+// removalsInUse describes the flags that a trial has removed, and that applications may still evaluate. It omits the flags whose
+// removal is confirmed, which must be sorted.
+func (wr *writer) removalsInUse(ctx context.Context, before, after *fsm.Environment, confirmed []string) problem.List {
+	removed := slices.DeleteFunc(removedFlags(before, after), func(key string) bool {
+		_, isConfirmed := slices.BinarySearch(confirmed, key)
+		return isConfirmed
+	})
 	if len(removed) == 0 {
 		return nil
 	}

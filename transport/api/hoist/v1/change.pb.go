@@ -90,8 +90,12 @@ type Change struct {
 	CauseDetail *Problem `protobuf:"bytes,42,opt,name=cause_detail,json=causeDetail,proto3" json:"cause_detail,omitempty"`
 	// Whether the caller may review it. Only reads set it, and only while its status allows an approval.
 	ReviewPermission *ReviewPermission `protobuf:"bytes,43,opt,name=review_permission,json=reviewPermission,proto3" json:"review_permission,omitempty"`
-	unknownFields    protoimpl.UnknownFields
-	sizeCache        protoimpl.SizeCache
+	// What it waits for. Only reads set it, and only while it is open.
+	Progress *ReviewProgress `protobuf:"bytes,44,opt,name=progress,proto3" json:"progress,omitempty"`
+	// While it is open: the keys of the segments that its flags and segments would use, at any depth.
+	UsedSegments  []string `protobuf:"bytes,45,rep,name=used_segments,json=usedSegments,proto3" json:"used_segments,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
 }
 
 func (x *Change) Reset() {
@@ -404,6 +408,101 @@ func (x *Change) GetReviewPermission() *ReviewPermission {
 	return nil
 }
 
+func (x *Change) GetProgress() *ReviewProgress {
+	if x != nil {
+		return x.Progress
+	}
+	return nil
+}
+
+func (x *Change) GetUsedSegments() []string {
+	if x != nil {
+		return x.UsedSegments
+	}
+	return nil
+}
+
+// ReviewProgress states what an open change request or promotion waits for under the current policy. Its status does not show that,
+// because it changes only with an action on the request.
+type ReviewProgress struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The first that applies:
+	// "held": a stop holds it.
+	// "blocked": it has obstacles, other than a freeze for whose end it waits.
+	// "returned": its author must edit or validate it.
+	// "awaiting-approval": see needs_approval.
+	// "frozen": it is scheduled, and runs when a freeze has ended.
+	// "scheduled": it runs at its time.
+	// "ready": it can be applied.
+	State string `protobuf:"bytes,1,opt,name=state,proto3" json:"state,omitempty"`
+	// It lacks approvals, or the approval of a team or an operator, and is not blocked. A held request can need approval too.
+	NeedsApproval bool `protobuf:"varint,2,opt,name=needs_approval,json=needsApproval,proto3" json:"needs_approval,omitempty"`
+	// The number of required approvals that it lacks.
+	MissingApprovals int32 `protobuf:"varint,3,opt,name=missing_approvals,json=missingApprovals,proto3" json:"missing_approvals,omitempty"`
+	// The blockers that no approval removes.
+	Obstacles     []*ChangeBlocker `protobuf:"bytes,4,rep,name=obstacles,proto3" json:"obstacles,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ReviewProgress) Reset() {
+	*x = ReviewProgress{}
+	mi := &file_hoist_v1_change_proto_msgTypes[1]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ReviewProgress) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ReviewProgress) ProtoMessage() {}
+
+func (x *ReviewProgress) ProtoReflect() protoreflect.Message {
+	mi := &file_hoist_v1_change_proto_msgTypes[1]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ReviewProgress.ProtoReflect.Descriptor instead.
+func (*ReviewProgress) Descriptor() ([]byte, []int) {
+	return file_hoist_v1_change_proto_rawDescGZIP(), []int{1}
+}
+
+func (x *ReviewProgress) GetState() string {
+	if x != nil {
+		return x.State
+	}
+	return ""
+}
+
+func (x *ReviewProgress) GetNeedsApproval() bool {
+	if x != nil {
+		return x.NeedsApproval
+	}
+	return false
+}
+
+func (x *ReviewProgress) GetMissingApprovals() int32 {
+	if x != nil {
+		return x.MissingApprovals
+	}
+	return 0
+}
+
+func (x *ReviewProgress) GetObstacles() []*ChangeBlocker {
+	if x != nil {
+		return x.Obstacles
+	}
+	return nil
+}
+
 // ReviewPermission states whether the caller may approve or reject a change request or a promotion.
 type ReviewPermission struct {
 	state   protoimpl.MessageState `protogen:"open.v1"`
@@ -411,14 +510,20 @@ type ReviewPermission struct {
 	// Unless allowed: the error that an approval would return.
 	Denial *Problem `protobuf:"bytes,2,opt,name=denial,proto3" json:"denial,omitempty"`
 	// The caller's approval already counts, so another one would change nothing.
-	Approved      bool `protobuf:"varint,3,opt,name=approved,proto3" json:"approved,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	Approved bool `protobuf:"varint,3,opt,name=approved,proto3" json:"approved,omitempty"`
+	// The request needs an approval that the caller can give.
+	Awaited bool `protobuf:"varint,4,opt,name=awaited,proto3" json:"awaited,omitempty"`
+	// With awaited: the request needs no further approval after the caller's.
+	Completes bool `protobuf:"varint,5,opt,name=completes,proto3" json:"completes,omitempty"`
+	// As an approver, the caller may not apply this promotion, because an approver has replaced its diff.
+	NeedsOtherExecutor bool `protobuf:"varint,6,opt,name=needs_other_executor,json=needsOtherExecutor,proto3" json:"needs_other_executor,omitempty"`
+	unknownFields      protoimpl.UnknownFields
+	sizeCache          protoimpl.SizeCache
 }
 
 func (x *ReviewPermission) Reset() {
 	*x = ReviewPermission{}
-	mi := &file_hoist_v1_change_proto_msgTypes[1]
+	mi := &file_hoist_v1_change_proto_msgTypes[2]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -430,7 +535,7 @@ func (x *ReviewPermission) String() string {
 func (*ReviewPermission) ProtoMessage() {}
 
 func (x *ReviewPermission) ProtoReflect() protoreflect.Message {
-	mi := &file_hoist_v1_change_proto_msgTypes[1]
+	mi := &file_hoist_v1_change_proto_msgTypes[2]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -443,7 +548,7 @@ func (x *ReviewPermission) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReviewPermission.ProtoReflect.Descriptor instead.
 func (*ReviewPermission) Descriptor() ([]byte, []int) {
-	return file_hoist_v1_change_proto_rawDescGZIP(), []int{1}
+	return file_hoist_v1_change_proto_rawDescGZIP(), []int{2}
 }
 
 func (x *ReviewPermission) GetAllowed() bool {
@@ -467,6 +572,27 @@ func (x *ReviewPermission) GetApproved() bool {
 	return false
 }
 
+func (x *ReviewPermission) GetAwaited() bool {
+	if x != nil {
+		return x.Awaited
+	}
+	return false
+}
+
+func (x *ReviewPermission) GetCompletes() bool {
+	if x != nil {
+		return x.Completes
+	}
+	return false
+}
+
+func (x *ReviewPermission) GetNeedsOtherExecutor() bool {
+	if x != nil {
+		return x.NeedsOtherExecutor
+	}
+	return false
+}
+
 // ChangeGuard is the guard of a change request or a promotion.
 type ChangeGuard struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -485,7 +611,7 @@ type ChangeGuard struct {
 
 func (x *ChangeGuard) Reset() {
 	*x = ChangeGuard{}
-	mi := &file_hoist_v1_change_proto_msgTypes[2]
+	mi := &file_hoist_v1_change_proto_msgTypes[3]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -497,7 +623,7 @@ func (x *ChangeGuard) String() string {
 func (*ChangeGuard) ProtoMessage() {}
 
 func (x *ChangeGuard) ProtoReflect() protoreflect.Message {
-	mi := &file_hoist_v1_change_proto_msgTypes[2]
+	mi := &file_hoist_v1_change_proto_msgTypes[3]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -510,7 +636,7 @@ func (x *ChangeGuard) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ChangeGuard.ProtoReflect.Descriptor instead.
 func (*ChangeGuard) Descriptor() ([]byte, []int) {
-	return file_hoist_v1_change_proto_rawDescGZIP(), []int{2}
+	return file_hoist_v1_change_proto_rawDescGZIP(), []int{3}
 }
 
 func (x *ChangeGuard) GetDuration() string {
@@ -562,7 +688,7 @@ type ChangeBlocker struct {
 
 func (x *ChangeBlocker) Reset() {
 	*x = ChangeBlocker{}
-	mi := &file_hoist_v1_change_proto_msgTypes[3]
+	mi := &file_hoist_v1_change_proto_msgTypes[4]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -574,7 +700,7 @@ func (x *ChangeBlocker) String() string {
 func (*ChangeBlocker) ProtoMessage() {}
 
 func (x *ChangeBlocker) ProtoReflect() protoreflect.Message {
-	mi := &file_hoist_v1_change_proto_msgTypes[3]
+	mi := &file_hoist_v1_change_proto_msgTypes[4]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -587,7 +713,7 @@ func (x *ChangeBlocker) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ChangeBlocker.ProtoReflect.Descriptor instead.
 func (*ChangeBlocker) Descriptor() ([]byte, []int) {
-	return file_hoist_v1_change_proto_rawDescGZIP(), []int{3}
+	return file_hoist_v1_change_proto_rawDescGZIP(), []int{4}
 }
 
 func (x *ChangeBlocker) GetCode() string {
@@ -645,14 +771,16 @@ type ChangedItem struct {
 	// In a comparison: what the target keeps of the item, and why, unless the promotion is forced. Empty if the item is copied.
 	Kept string `protobuf:"bytes,14,opt,name=kept,proto3" json:"kept,omitempty"`
 	// With kept: JSON of the definition that a promotion writes instead of after. Empty if it leaves the item out.
-	Merged        []byte `protobuf:"bytes,15,opt,name=merged,proto3" json:"merged,omitempty"`
+	Merged []byte `protobuf:"bytes,15,opt,name=merged,proto3" json:"merged,omitempty"`
+	// In a comparison, for a segment: the keys of the source's flags that use it, at any depth. Promoting one of them includes the segment.
+	UsedBy        []string `protobuf:"bytes,16,rep,name=used_by,json=usedBy,proto3" json:"used_by,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *ChangedItem) Reset() {
 	*x = ChangedItem{}
-	mi := &file_hoist_v1_change_proto_msgTypes[4]
+	mi := &file_hoist_v1_change_proto_msgTypes[5]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -664,7 +792,7 @@ func (x *ChangedItem) String() string {
 func (*ChangedItem) ProtoMessage() {}
 
 func (x *ChangedItem) ProtoReflect() protoreflect.Message {
-	mi := &file_hoist_v1_change_proto_msgTypes[4]
+	mi := &file_hoist_v1_change_proto_msgTypes[5]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -677,7 +805,7 @@ func (x *ChangedItem) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ChangedItem.ProtoReflect.Descriptor instead.
 func (*ChangedItem) Descriptor() ([]byte, []int) {
-	return file_hoist_v1_change_proto_rawDescGZIP(), []int{4}
+	return file_hoist_v1_change_proto_rawDescGZIP(), []int{5}
 }
 
 func (x *ChangedItem) GetKind() string {
@@ -792,6 +920,13 @@ func (x *ChangedItem) GetMerged() []byte {
 	return nil
 }
 
+func (x *ChangedItem) GetUsedBy() []string {
+	if x != nil {
+		return x.UsedBy
+	}
+	return nil
+}
+
 // ItemWrite identifies a write to a flag or segment.
 type ItemWrite struct {
 	state       protoimpl.MessageState `protogen:"open.v1"`
@@ -808,7 +943,7 @@ type ItemWrite struct {
 
 func (x *ItemWrite) Reset() {
 	*x = ItemWrite{}
-	mi := &file_hoist_v1_change_proto_msgTypes[5]
+	mi := &file_hoist_v1_change_proto_msgTypes[6]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -820,7 +955,7 @@ func (x *ItemWrite) String() string {
 func (*ItemWrite) ProtoMessage() {}
 
 func (x *ItemWrite) ProtoReflect() protoreflect.Message {
-	mi := &file_hoist_v1_change_proto_msgTypes[5]
+	mi := &file_hoist_v1_change_proto_msgTypes[6]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -833,7 +968,7 @@ func (x *ItemWrite) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ItemWrite.ProtoReflect.Descriptor instead.
 func (*ItemWrite) Descriptor() ([]byte, []int) {
-	return file_hoist_v1_change_proto_rawDescGZIP(), []int{5}
+	return file_hoist_v1_change_proto_rawDescGZIP(), []int{6}
 }
 
 func (x *ItemWrite) GetEnvironment() string {
@@ -885,7 +1020,7 @@ type ChangedDetail struct {
 
 func (x *ChangedDetail) Reset() {
 	*x = ChangedDetail{}
-	mi := &file_hoist_v1_change_proto_msgTypes[6]
+	mi := &file_hoist_v1_change_proto_msgTypes[7]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -897,7 +1032,7 @@ func (x *ChangedDetail) String() string {
 func (*ChangedDetail) ProtoMessage() {}
 
 func (x *ChangedDetail) ProtoReflect() protoreflect.Message {
-	mi := &file_hoist_v1_change_proto_msgTypes[6]
+	mi := &file_hoist_v1_change_proto_msgTypes[7]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -910,7 +1045,7 @@ func (x *ChangedDetail) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ChangedDetail.ProtoReflect.Descriptor instead.
 func (*ChangedDetail) Descriptor() ([]byte, []int) {
-	return file_hoist_v1_change_proto_rawDescGZIP(), []int{6}
+	return file_hoist_v1_change_proto_rawDescGZIP(), []int{7}
 }
 
 func (x *ChangedDetail) GetCode() string {
@@ -949,7 +1084,7 @@ type ChangeApproval struct {
 
 func (x *ChangeApproval) Reset() {
 	*x = ChangeApproval{}
-	mi := &file_hoist_v1_change_proto_msgTypes[7]
+	mi := &file_hoist_v1_change_proto_msgTypes[8]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -961,7 +1096,7 @@ func (x *ChangeApproval) String() string {
 func (*ChangeApproval) ProtoMessage() {}
 
 func (x *ChangeApproval) ProtoReflect() protoreflect.Message {
-	mi := &file_hoist_v1_change_proto_msgTypes[7]
+	mi := &file_hoist_v1_change_proto_msgTypes[8]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -974,7 +1109,7 @@ func (x *ChangeApproval) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ChangeApproval.ProtoReflect.Descriptor instead.
 func (*ChangeApproval) Descriptor() ([]byte, []int) {
-	return file_hoist_v1_change_proto_rawDescGZIP(), []int{7}
+	return file_hoist_v1_change_proto_rawDescGZIP(), []int{8}
 }
 
 func (x *ChangeApproval) GetBy() *Actor {
@@ -1023,7 +1158,7 @@ type ChangeEvent struct {
 
 func (x *ChangeEvent) Reset() {
 	*x = ChangeEvent{}
-	mi := &file_hoist_v1_change_proto_msgTypes[8]
+	mi := &file_hoist_v1_change_proto_msgTypes[9]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1035,7 +1170,7 @@ func (x *ChangeEvent) String() string {
 func (*ChangeEvent) ProtoMessage() {}
 
 func (x *ChangeEvent) ProtoReflect() protoreflect.Message {
-	mi := &file_hoist_v1_change_proto_msgTypes[8]
+	mi := &file_hoist_v1_change_proto_msgTypes[9]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1048,7 +1183,7 @@ func (x *ChangeEvent) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ChangeEvent.ProtoReflect.Descriptor instead.
 func (*ChangeEvent) Descriptor() ([]byte, []int) {
-	return file_hoist_v1_change_proto_rawDescGZIP(), []int{8}
+	return file_hoist_v1_change_proto_rawDescGZIP(), []int{9}
 }
 
 func (x *ChangeEvent) GetRevision() uint64 {
@@ -1110,7 +1245,7 @@ type GetChangeRequest struct {
 
 func (x *GetChangeRequest) Reset() {
 	*x = GetChangeRequest{}
-	mi := &file_hoist_v1_change_proto_msgTypes[9]
+	mi := &file_hoist_v1_change_proto_msgTypes[10]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1122,7 +1257,7 @@ func (x *GetChangeRequest) String() string {
 func (*GetChangeRequest) ProtoMessage() {}
 
 func (x *GetChangeRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_hoist_v1_change_proto_msgTypes[9]
+	mi := &file_hoist_v1_change_proto_msgTypes[10]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1135,7 +1270,7 @@ func (x *GetChangeRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetChangeRequest.ProtoReflect.Descriptor instead.
 func (*GetChangeRequest) Descriptor() ([]byte, []int) {
-	return file_hoist_v1_change_proto_rawDescGZIP(), []int{9}
+	return file_hoist_v1_change_proto_rawDescGZIP(), []int{10}
 }
 
 func (x *GetChangeRequest) GetId() string {
@@ -1162,7 +1297,7 @@ type GetChangeResponse struct {
 
 func (x *GetChangeResponse) Reset() {
 	*x = GetChangeResponse{}
-	mi := &file_hoist_v1_change_proto_msgTypes[10]
+	mi := &file_hoist_v1_change_proto_msgTypes[11]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1174,7 +1309,7 @@ func (x *GetChangeResponse) String() string {
 func (*GetChangeResponse) ProtoMessage() {}
 
 func (x *GetChangeResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_hoist_v1_change_proto_msgTypes[10]
+	mi := &file_hoist_v1_change_proto_msgTypes[11]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1187,7 +1322,7 @@ func (x *GetChangeResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetChangeResponse.ProtoReflect.Descriptor instead.
 func (*GetChangeResponse) Descriptor() ([]byte, []int) {
-	return file_hoist_v1_change_proto_rawDescGZIP(), []int{10}
+	return file_hoist_v1_change_proto_rawDescGZIP(), []int{11}
 }
 
 func (x *GetChangeResponse) GetChange() *Change {
@@ -1218,7 +1353,7 @@ type ListChangesRequest struct {
 
 func (x *ListChangesRequest) Reset() {
 	*x = ListChangesRequest{}
-	mi := &file_hoist_v1_change_proto_msgTypes[11]
+	mi := &file_hoist_v1_change_proto_msgTypes[12]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1230,7 +1365,7 @@ func (x *ListChangesRequest) String() string {
 func (*ListChangesRequest) ProtoMessage() {}
 
 func (x *ListChangesRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_hoist_v1_change_proto_msgTypes[11]
+	mi := &file_hoist_v1_change_proto_msgTypes[12]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1243,7 +1378,7 @@ func (x *ListChangesRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListChangesRequest.ProtoReflect.Descriptor instead.
 func (*ListChangesRequest) Descriptor() ([]byte, []int) {
-	return file_hoist_v1_change_proto_rawDescGZIP(), []int{11}
+	return file_hoist_v1_change_proto_rawDescGZIP(), []int{12}
 }
 
 func (x *ListChangesRequest) GetEnvironment() string {
@@ -1285,7 +1420,7 @@ type ListChangesResponse struct {
 
 func (x *ListChangesResponse) Reset() {
 	*x = ListChangesResponse{}
-	mi := &file_hoist_v1_change_proto_msgTypes[12]
+	mi := &file_hoist_v1_change_proto_msgTypes[13]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1297,7 +1432,7 @@ func (x *ListChangesResponse) String() string {
 func (*ListChangesResponse) ProtoMessage() {}
 
 func (x *ListChangesResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_hoist_v1_change_proto_msgTypes[12]
+	mi := &file_hoist_v1_change_proto_msgTypes[13]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1310,7 +1445,7 @@ func (x *ListChangesResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListChangesResponse.ProtoReflect.Descriptor instead.
 func (*ListChangesResponse) Descriptor() ([]byte, []int) {
-	return file_hoist_v1_change_proto_rawDescGZIP(), []int{12}
+	return file_hoist_v1_change_proto_rawDescGZIP(), []int{13}
 }
 
 func (x *ListChangesResponse) GetChanges() []*Change {
@@ -1350,7 +1485,7 @@ type MoveChangeRequest struct {
 
 func (x *MoveChangeRequest) Reset() {
 	*x = MoveChangeRequest{}
-	mi := &file_hoist_v1_change_proto_msgTypes[13]
+	mi := &file_hoist_v1_change_proto_msgTypes[14]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1362,7 +1497,7 @@ func (x *MoveChangeRequest) String() string {
 func (*MoveChangeRequest) ProtoMessage() {}
 
 func (x *MoveChangeRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_hoist_v1_change_proto_msgTypes[13]
+	mi := &file_hoist_v1_change_proto_msgTypes[14]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1375,7 +1510,7 @@ func (x *MoveChangeRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MoveChangeRequest.ProtoReflect.Descriptor instead.
 func (*MoveChangeRequest) Descriptor() ([]byte, []int) {
-	return file_hoist_v1_change_proto_rawDescGZIP(), []int{13}
+	return file_hoist_v1_change_proto_rawDescGZIP(), []int{14}
 }
 
 func (x *MoveChangeRequest) GetId() string {
@@ -1444,7 +1579,7 @@ type MoveChangeResponse struct {
 
 func (x *MoveChangeResponse) Reset() {
 	*x = MoveChangeResponse{}
-	mi := &file_hoist_v1_change_proto_msgTypes[14]
+	mi := &file_hoist_v1_change_proto_msgTypes[15]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1456,7 +1591,7 @@ func (x *MoveChangeResponse) String() string {
 func (*MoveChangeResponse) ProtoMessage() {}
 
 func (x *MoveChangeResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_hoist_v1_change_proto_msgTypes[14]
+	mi := &file_hoist_v1_change_proto_msgTypes[15]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1469,7 +1604,7 @@ func (x *MoveChangeResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MoveChangeResponse.ProtoReflect.Descriptor instead.
 func (*MoveChangeResponse) Descriptor() ([]byte, []int) {
-	return file_hoist_v1_change_proto_rawDescGZIP(), []int{14}
+	return file_hoist_v1_change_proto_rawDescGZIP(), []int{15}
 }
 
 func (x *MoveChangeResponse) GetChange() *Change {
@@ -1490,7 +1625,7 @@ var File_hoist_v1_change_proto protoreflect.FileDescriptor
 
 const file_hoist_v1_change_proto_rawDesc = "" +
 	"\n" +
-	"\x15hoist/v1/change.proto\x12\bhoist.v1\x1a\x1fgoogle/protobuf/timestamp.proto\x1a\x15hoist/v1/common.proto\x1a\x16hoist/v1/rollout.proto\"\xbc\f\n" +
+	"\x15hoist/v1/change.proto\x12\bhoist.v1\x1a\x1fgoogle/protobuf/timestamp.proto\x1a\x15hoist/v1/common.proto\x1a\x16hoist/v1/rollout.proto\"\x97\r\n" +
 	"\x06Change\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12\x12\n" +
 	"\x04kind\x18\x02 \x01(\tR\x04kind\x12\x16\n" +
@@ -1535,11 +1670,21 @@ const file_hoist_v1_change_proto_rawDesc = "" +
 	"\x06effect\x18( \x01(\v2\x10.hoist.v1.EffectR\x06effect\x12:\n" +
 	"\x0fwarning_details\x18) \x03(\v2\x11.hoist.v1.ProblemR\x0ewarningDetails\x124\n" +
 	"\fcause_detail\x18* \x01(\v2\x11.hoist.v1.ProblemR\vcauseDetail\x12G\n" +
-	"\x11review_permission\x18+ \x01(\v2\x1a.hoist.v1.ReviewPermissionR\x10reviewPermission\"s\n" +
+	"\x11review_permission\x18+ \x01(\v2\x1a.hoist.v1.ReviewPermissionR\x10reviewPermission\x124\n" +
+	"\bprogress\x18, \x01(\v2\x18.hoist.v1.ReviewProgressR\bprogress\x12#\n" +
+	"\rused_segments\x18- \x03(\tR\fusedSegments\"\xb1\x01\n" +
+	"\x0eReviewProgress\x12\x14\n" +
+	"\x05state\x18\x01 \x01(\tR\x05state\x12%\n" +
+	"\x0eneeds_approval\x18\x02 \x01(\bR\rneedsApproval\x12+\n" +
+	"\x11missing_approvals\x18\x03 \x01(\x05R\x10missingApprovals\x125\n" +
+	"\tobstacles\x18\x04 \x03(\v2\x17.hoist.v1.ChangeBlockerR\tobstacles\"\xdd\x01\n" +
 	"\x10ReviewPermission\x12\x18\n" +
 	"\aallowed\x18\x01 \x01(\bR\aallowed\x12)\n" +
 	"\x06denial\x18\x02 \x01(\v2\x11.hoist.v1.ProblemR\x06denial\x12\x1a\n" +
-	"\bapproved\x18\x03 \x01(\bR\bapproved\"\x87\x01\n" +
+	"\bapproved\x18\x03 \x01(\bR\bapproved\x12\x18\n" +
+	"\aawaited\x18\x04 \x01(\bR\aawaited\x12\x1c\n" +
+	"\tcompletes\x18\x05 \x01(\bR\tcompletes\x120\n" +
+	"\x14needs_other_executor\x18\x06 \x01(\bR\x12needsOtherExecutor\"\x87\x01\n" +
 	"\vChangeGuard\x12\x1a\n" +
 	"\bduration\x18\x01 \x01(\tR\bduration\x12\x1a\n" +
 	"\btemplate\x18\x02 \x01(\tR\btemplate\x12\x0e\n" +
@@ -1549,7 +1694,7 @@ const file_hoist_v1_change_proto_rawDesc = "" +
 	"\rChangeBlocker\x12\x12\n" +
 	"\x04code\x18\x01 \x01(\tR\x04code\x12\x18\n" +
 	"\amessage\x18\x02 \x01(\tR\amessage\x12)\n" +
-	"\x06detail\x18\x03 \x01(\v2\x11.hoist.v1.ProblemR\x06detail\"\x8a\x04\n" +
+	"\x06detail\x18\x03 \x01(\v2\x11.hoist.v1.ProblemR\x06detail\"\xa3\x04\n" +
 	"\vChangedItem\x12\x12\n" +
 	"\x04kind\x18\x01 \x01(\tR\x04kind\x12\x10\n" +
 	"\x03key\x18\x02 \x01(\tR\x03key\x12\x16\n" +
@@ -1569,7 +1714,8 @@ const file_hoist_v1_change_proto_rawDesc = "" +
 	"last_write\x18\f \x01(\v2\x13.hoist.v1.ItemWriteR\tlastWrite\x126\n" +
 	"\fundone_write\x18\r \x01(\v2\x13.hoist.v1.ItemWriteR\vundoneWrite\x12\x12\n" +
 	"\x04kept\x18\x0e \x01(\tR\x04kept\x12\x16\n" +
-	"\x06merged\x18\x0f \x01(\fR\x06merged\"\xae\x01\n" +
+	"\x06merged\x18\x0f \x01(\fR\x06merged\x12\x17\n" +
+	"\aused_by\x18\x10 \x03(\tR\x06usedBy\"\xae\x01\n" +
 	"\tItemWrite\x12 \n" +
 	"\venvironment\x18\x01 \x01(\tR\venvironment\x12*\n" +
 	"\x02at\x18\x02 \x01(\v2\x1a.google.protobuf.TimestampR\x02at\x12\x1f\n" +
@@ -1636,86 +1782,89 @@ func file_hoist_v1_change_proto_rawDescGZIP() []byte {
 	return file_hoist_v1_change_proto_rawDescData
 }
 
-var file_hoist_v1_change_proto_msgTypes = make([]protoimpl.MessageInfo, 15)
+var file_hoist_v1_change_proto_msgTypes = make([]protoimpl.MessageInfo, 16)
 var file_hoist_v1_change_proto_goTypes = []any{
 	(*Change)(nil),                // 0: hoist.v1.Change
-	(*ReviewPermission)(nil),      // 1: hoist.v1.ReviewPermission
-	(*ChangeGuard)(nil),           // 2: hoist.v1.ChangeGuard
-	(*ChangeBlocker)(nil),         // 3: hoist.v1.ChangeBlocker
-	(*ChangedItem)(nil),           // 4: hoist.v1.ChangedItem
-	(*ItemWrite)(nil),             // 5: hoist.v1.ItemWrite
-	(*ChangedDetail)(nil),         // 6: hoist.v1.ChangedDetail
-	(*ChangeApproval)(nil),        // 7: hoist.v1.ChangeApproval
-	(*ChangeEvent)(nil),           // 8: hoist.v1.ChangeEvent
-	(*GetChangeRequest)(nil),      // 9: hoist.v1.GetChangeRequest
-	(*GetChangeResponse)(nil),     // 10: hoist.v1.GetChangeResponse
-	(*ListChangesRequest)(nil),    // 11: hoist.v1.ListChangesRequest
-	(*ListChangesResponse)(nil),   // 12: hoist.v1.ListChangesResponse
-	(*MoveChangeRequest)(nil),     // 13: hoist.v1.MoveChangeRequest
-	(*MoveChangeResponse)(nil),    // 14: hoist.v1.MoveChangeResponse
-	(*Actor)(nil),                 // 15: hoist.v1.Actor
-	(*timestamppb.Timestamp)(nil), // 16: google.protobuf.Timestamp
-	(*Hold)(nil),                  // 17: hoist.v1.Hold
-	(*Effect)(nil),                // 18: hoist.v1.Effect
-	(*Problem)(nil),               // 19: hoist.v1.Problem
-	(*RolloutStep)(nil),           // 20: hoist.v1.RolloutStep
-	(*NamedTime)(nil),             // 21: hoist.v1.NamedTime
-	(*ReadOptions)(nil),           // 22: hoist.v1.ReadOptions
-	(*Position)(nil),              // 23: hoist.v1.Position
-	(*WriteOptions)(nil),          // 24: hoist.v1.WriteOptions
-	(*Receipt)(nil),               // 25: hoist.v1.Receipt
+	(*ReviewProgress)(nil),        // 1: hoist.v1.ReviewProgress
+	(*ReviewPermission)(nil),      // 2: hoist.v1.ReviewPermission
+	(*ChangeGuard)(nil),           // 3: hoist.v1.ChangeGuard
+	(*ChangeBlocker)(nil),         // 4: hoist.v1.ChangeBlocker
+	(*ChangedItem)(nil),           // 5: hoist.v1.ChangedItem
+	(*ItemWrite)(nil),             // 6: hoist.v1.ItemWrite
+	(*ChangedDetail)(nil),         // 7: hoist.v1.ChangedDetail
+	(*ChangeApproval)(nil),        // 8: hoist.v1.ChangeApproval
+	(*ChangeEvent)(nil),           // 9: hoist.v1.ChangeEvent
+	(*GetChangeRequest)(nil),      // 10: hoist.v1.GetChangeRequest
+	(*GetChangeResponse)(nil),     // 11: hoist.v1.GetChangeResponse
+	(*ListChangesRequest)(nil),    // 12: hoist.v1.ListChangesRequest
+	(*ListChangesResponse)(nil),   // 13: hoist.v1.ListChangesResponse
+	(*MoveChangeRequest)(nil),     // 14: hoist.v1.MoveChangeRequest
+	(*MoveChangeResponse)(nil),    // 15: hoist.v1.MoveChangeResponse
+	(*Actor)(nil),                 // 16: hoist.v1.Actor
+	(*timestamppb.Timestamp)(nil), // 17: google.protobuf.Timestamp
+	(*Hold)(nil),                  // 18: hoist.v1.Hold
+	(*Effect)(nil),                // 19: hoist.v1.Effect
+	(*Problem)(nil),               // 20: hoist.v1.Problem
+	(*RolloutStep)(nil),           // 21: hoist.v1.RolloutStep
+	(*NamedTime)(nil),             // 22: hoist.v1.NamedTime
+	(*ReadOptions)(nil),           // 23: hoist.v1.ReadOptions
+	(*Position)(nil),              // 24: hoist.v1.Position
+	(*WriteOptions)(nil),          // 25: hoist.v1.WriteOptions
+	(*Receipt)(nil),               // 26: hoist.v1.Receipt
 }
 var file_hoist_v1_change_proto_depIdxs = []int32{
-	15, // 0: hoist.v1.Change.author:type_name -> hoist.v1.Actor
-	7,  // 1: hoist.v1.Change.approvals:type_name -> hoist.v1.ChangeApproval
-	4,  // 2: hoist.v1.Change.items:type_name -> hoist.v1.ChangedItem
-	16, // 3: hoist.v1.Change.created_at:type_name -> google.protobuf.Timestamp
-	16, // 4: hoist.v1.Change.scheduled_at:type_name -> google.protobuf.Timestamp
-	16, // 5: hoist.v1.Change.executed_at:type_name -> google.protobuf.Timestamp
-	8,  // 6: hoist.v1.Change.events:type_name -> hoist.v1.ChangeEvent
-	3,  // 7: hoist.v1.Change.blockers:type_name -> hoist.v1.ChangeBlocker
-	17, // 8: hoist.v1.Change.hold:type_name -> hoist.v1.Hold
-	15, // 9: hoist.v1.Change.editors:type_name -> hoist.v1.Actor
-	16, // 10: hoist.v1.Change.start_at:type_name -> google.protobuf.Timestamp
-	2,  // 11: hoist.v1.Change.guard:type_name -> hoist.v1.ChangeGuard
-	18, // 12: hoist.v1.Change.effect:type_name -> hoist.v1.Effect
-	19, // 13: hoist.v1.Change.warning_details:type_name -> hoist.v1.Problem
-	19, // 14: hoist.v1.Change.cause_detail:type_name -> hoist.v1.Problem
-	1,  // 15: hoist.v1.Change.review_permission:type_name -> hoist.v1.ReviewPermission
-	19, // 16: hoist.v1.ReviewPermission.denial:type_name -> hoist.v1.Problem
-	19, // 17: hoist.v1.ChangeBlocker.detail:type_name -> hoist.v1.Problem
-	20, // 18: hoist.v1.ChangedItem.steps:type_name -> hoist.v1.RolloutStep
-	6,  // 19: hoist.v1.ChangedItem.details:type_name -> hoist.v1.ChangedDetail
-	21, // 20: hoist.v1.ChangedItem.times:type_name -> hoist.v1.NamedTime
-	5,  // 21: hoist.v1.ChangedItem.last_write:type_name -> hoist.v1.ItemWrite
-	5,  // 22: hoist.v1.ChangedItem.undone_write:type_name -> hoist.v1.ItemWrite
-	16, // 23: hoist.v1.ItemWrite.at:type_name -> google.protobuf.Timestamp
-	15, // 24: hoist.v1.ItemWrite.by:type_name -> hoist.v1.Actor
-	15, // 25: hoist.v1.ChangeApproval.by:type_name -> hoist.v1.Actor
-	16, // 26: hoist.v1.ChangeApproval.at:type_name -> google.protobuf.Timestamp
-	16, // 27: hoist.v1.ChangeEvent.at:type_name -> google.protobuf.Timestamp
-	15, // 28: hoist.v1.ChangeEvent.actor:type_name -> hoist.v1.Actor
-	22, // 29: hoist.v1.GetChangeRequest.read:type_name -> hoist.v1.ReadOptions
-	0,  // 30: hoist.v1.GetChangeResponse.change:type_name -> hoist.v1.Change
-	23, // 31: hoist.v1.GetChangeResponse.position:type_name -> hoist.v1.Position
-	22, // 32: hoist.v1.ListChangesRequest.read:type_name -> hoist.v1.ReadOptions
-	0,  // 33: hoist.v1.ListChangesResponse.changes:type_name -> hoist.v1.Change
-	23, // 34: hoist.v1.ListChangesResponse.position:type_name -> hoist.v1.Position
-	16, // 35: hoist.v1.MoveChangeRequest.scheduled_at:type_name -> google.protobuf.Timestamp
-	24, // 36: hoist.v1.MoveChangeRequest.write:type_name -> hoist.v1.WriteOptions
-	0,  // 37: hoist.v1.MoveChangeResponse.change:type_name -> hoist.v1.Change
-	25, // 38: hoist.v1.MoveChangeResponse.receipt:type_name -> hoist.v1.Receipt
-	9,  // 39: hoist.v1.ChangeService.Get:input_type -> hoist.v1.GetChangeRequest
-	11, // 40: hoist.v1.ChangeService.List:input_type -> hoist.v1.ListChangesRequest
-	13, // 41: hoist.v1.ChangeService.Move:input_type -> hoist.v1.MoveChangeRequest
-	10, // 42: hoist.v1.ChangeService.Get:output_type -> hoist.v1.GetChangeResponse
-	12, // 43: hoist.v1.ChangeService.List:output_type -> hoist.v1.ListChangesResponse
-	14, // 44: hoist.v1.ChangeService.Move:output_type -> hoist.v1.MoveChangeResponse
-	42, // [42:45] is the sub-list for method output_type
-	39, // [39:42] is the sub-list for method input_type
-	39, // [39:39] is the sub-list for extension type_name
-	39, // [39:39] is the sub-list for extension extendee
-	0,  // [0:39] is the sub-list for field type_name
+	16, // 0: hoist.v1.Change.author:type_name -> hoist.v1.Actor
+	8,  // 1: hoist.v1.Change.approvals:type_name -> hoist.v1.ChangeApproval
+	5,  // 2: hoist.v1.Change.items:type_name -> hoist.v1.ChangedItem
+	17, // 3: hoist.v1.Change.created_at:type_name -> google.protobuf.Timestamp
+	17, // 4: hoist.v1.Change.scheduled_at:type_name -> google.protobuf.Timestamp
+	17, // 5: hoist.v1.Change.executed_at:type_name -> google.protobuf.Timestamp
+	9,  // 6: hoist.v1.Change.events:type_name -> hoist.v1.ChangeEvent
+	4,  // 7: hoist.v1.Change.blockers:type_name -> hoist.v1.ChangeBlocker
+	18, // 8: hoist.v1.Change.hold:type_name -> hoist.v1.Hold
+	16, // 9: hoist.v1.Change.editors:type_name -> hoist.v1.Actor
+	17, // 10: hoist.v1.Change.start_at:type_name -> google.protobuf.Timestamp
+	3,  // 11: hoist.v1.Change.guard:type_name -> hoist.v1.ChangeGuard
+	19, // 12: hoist.v1.Change.effect:type_name -> hoist.v1.Effect
+	20, // 13: hoist.v1.Change.warning_details:type_name -> hoist.v1.Problem
+	20, // 14: hoist.v1.Change.cause_detail:type_name -> hoist.v1.Problem
+	2,  // 15: hoist.v1.Change.review_permission:type_name -> hoist.v1.ReviewPermission
+	1,  // 16: hoist.v1.Change.progress:type_name -> hoist.v1.ReviewProgress
+	4,  // 17: hoist.v1.ReviewProgress.obstacles:type_name -> hoist.v1.ChangeBlocker
+	20, // 18: hoist.v1.ReviewPermission.denial:type_name -> hoist.v1.Problem
+	20, // 19: hoist.v1.ChangeBlocker.detail:type_name -> hoist.v1.Problem
+	21, // 20: hoist.v1.ChangedItem.steps:type_name -> hoist.v1.RolloutStep
+	7,  // 21: hoist.v1.ChangedItem.details:type_name -> hoist.v1.ChangedDetail
+	22, // 22: hoist.v1.ChangedItem.times:type_name -> hoist.v1.NamedTime
+	6,  // 23: hoist.v1.ChangedItem.last_write:type_name -> hoist.v1.ItemWrite
+	6,  // 24: hoist.v1.ChangedItem.undone_write:type_name -> hoist.v1.ItemWrite
+	17, // 25: hoist.v1.ItemWrite.at:type_name -> google.protobuf.Timestamp
+	16, // 26: hoist.v1.ItemWrite.by:type_name -> hoist.v1.Actor
+	16, // 27: hoist.v1.ChangeApproval.by:type_name -> hoist.v1.Actor
+	17, // 28: hoist.v1.ChangeApproval.at:type_name -> google.protobuf.Timestamp
+	17, // 29: hoist.v1.ChangeEvent.at:type_name -> google.protobuf.Timestamp
+	16, // 30: hoist.v1.ChangeEvent.actor:type_name -> hoist.v1.Actor
+	23, // 31: hoist.v1.GetChangeRequest.read:type_name -> hoist.v1.ReadOptions
+	0,  // 32: hoist.v1.GetChangeResponse.change:type_name -> hoist.v1.Change
+	24, // 33: hoist.v1.GetChangeResponse.position:type_name -> hoist.v1.Position
+	23, // 34: hoist.v1.ListChangesRequest.read:type_name -> hoist.v1.ReadOptions
+	0,  // 35: hoist.v1.ListChangesResponse.changes:type_name -> hoist.v1.Change
+	24, // 36: hoist.v1.ListChangesResponse.position:type_name -> hoist.v1.Position
+	17, // 37: hoist.v1.MoveChangeRequest.scheduled_at:type_name -> google.protobuf.Timestamp
+	25, // 38: hoist.v1.MoveChangeRequest.write:type_name -> hoist.v1.WriteOptions
+	0,  // 39: hoist.v1.MoveChangeResponse.change:type_name -> hoist.v1.Change
+	26, // 40: hoist.v1.MoveChangeResponse.receipt:type_name -> hoist.v1.Receipt
+	10, // 41: hoist.v1.ChangeService.Get:input_type -> hoist.v1.GetChangeRequest
+	12, // 42: hoist.v1.ChangeService.List:input_type -> hoist.v1.ListChangesRequest
+	14, // 43: hoist.v1.ChangeService.Move:input_type -> hoist.v1.MoveChangeRequest
+	11, // 44: hoist.v1.ChangeService.Get:output_type -> hoist.v1.GetChangeResponse
+	13, // 45: hoist.v1.ChangeService.List:output_type -> hoist.v1.ListChangesResponse
+	15, // 46: hoist.v1.ChangeService.Move:output_type -> hoist.v1.MoveChangeResponse
+	44, // [44:47] is the sub-list for method output_type
+	41, // [41:44] is the sub-list for method input_type
+	41, // [41:41] is the sub-list for extension type_name
+	41, // [41:41] is the sub-list for extension extendee
+	0,  // [0:41] is the sub-list for field type_name
 }
 
 func init() { file_hoist_v1_change_proto_init() }
@@ -1731,7 +1880,7 @@ func file_hoist_v1_change_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_hoist_v1_change_proto_rawDesc), len(file_hoist_v1_change_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   15,
+			NumMessages:   16,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

@@ -175,6 +175,8 @@ type WriteOptions struct {
 	// approval schedules the request for it. With change_id, empty keeps the start time, and "none" removes it.
 	// Without either, a write that needs no approval is scheduled for this time, as a change request whose title is the comment.
 	StartAt string `protobuf:"bytes,16,opt,name=start_at,json=startAt,proto3" json:"start_at,omitempty"`
+	// The IANA time zone in which start_at was chosen. It is returned as the request's timezone, and does not change the time.
+	StartZone string `protobuf:"bytes,35,opt,name=start_zone,json=startZone,proto3" json:"start_zone,omitempty"`
 	// In a change request, for the write of a whole flag or segment: the values that belong to the edit even if they are
 	// unchanged, so that the request sets them whatever runs before it. Each is a top-level field such as default, targets/USER, rules/ID,
 	// keys/KEY or value/FIELD. In USER, KEY and FIELD, ~ is written ~0 and / is written ~1.
@@ -287,6 +289,13 @@ func (x *WriteOptions) GetReplaceChange() bool {
 func (x *WriteOptions) GetStartAt() string {
 	if x != nil {
 		return x.StartAt
+	}
+	return ""
+}
+
+func (x *WriteOptions) GetStartZone() string {
+	if x != nil {
+		return x.StartZone
 	}
 	return ""
 }
@@ -1537,7 +1546,7 @@ const file_hoist_v1_common_proto_rawDesc = "" +
 	"\vReadOptions\x12!\n" +
 	"\fmin_revision\x18\x01 \x01(\x04R\vminRevision\x12\x14\n" +
 	"\x05epoch\x18\x02 \x01(\tR\x05epoch\x127\n" +
-	"\vconsistency\x18\x03 \x01(\x0e2\x15.hoist.v1.ConsistencyR\vconsistency\"\xc2\x04\n" +
+	"\vconsistency\x18\x03 \x01(\x0e2\x15.hoist.v1.ConsistencyR\vconsistency\"\xe1\x04\n" +
 	"\fWriteOptions\x12\x1d\n" +
 	"\n" +
 	"request_id\x18\x01 \x01(\tR\trequestId\x120\n" +
@@ -1547,7 +1556,9 @@ const file_hoist_v1_common_proto_rawDesc = "" +
 	"\fchange_title\x18\f \x01(\tR\vchangeTitle\x12\x1b\n" +
 	"\tchange_id\x18\r \x01(\tR\bchangeId\x12%\n" +
 	"\x0ereplace_change\x18\x0e \x01(\bR\rreplaceChange\x12\x19\n" +
-	"\bstart_at\x18\x10 \x01(\tR\astartAt\x12\x1f\n" +
+	"\bstart_at\x18\x10 \x01(\tR\astartAt\x12\x1d\n" +
+	"\n" +
+	"start_zone\x18# \x01(\tR\tstartZone\x12\x1f\n" +
 	"\vnamed_paths\x18\x11 \x03(\tR\n" +
 	"namedPaths\x12'\n" +
 	"\x0fscheduled_title\x18\x12 \x01(\tR\x0escheduledTitle\x12\x1d\n" +

@@ -1616,7 +1616,9 @@ type ListFlagsRequest struct {
 	// are literal.
 	KeyPattern string `protobuf:"bytes,11,opt,name=key_pattern,json=keyPattern,proto3" json:"key_pattern,omitempty"`
 	// Only flags with an individual target, or a clause with the operator `in`, that lists this key.
-	Mentions      string       `protobuf:"bytes,12,opt,name=mentions,proto3" json:"mentions,omitempty"`
+	Mentions string `protobuf:"bytes,12,opt,name=mentions,proto3" json:"mentions,omitempty"`
+	// With mentions: the key may be listed in any case.
+	IgnoreCase    bool         `protobuf:"varint,13,opt,name=ignore_case,json=ignoreCase,proto3" json:"ignore_case,omitempty"`
 	Read          *ReadOptions `protobuf:"bytes,15,opt,name=read,proto3" json:"read,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -1734,6 +1736,13 @@ func (x *ListFlagsRequest) GetMentions() string {
 		return x.Mentions
 	}
 	return ""
+}
+
+func (x *ListFlagsRequest) GetIgnoreCase() bool {
+	if x != nil {
+		return x.IgnoreCase
+	}
+	return false
 }
 
 func (x *ListFlagsRequest) GetRead() *ReadOptions {
@@ -2146,11 +2155,17 @@ func (x *SetEnabledRequest) GetWrite() *WriteOptions {
 }
 
 type SetArchivedRequest struct {
-	state         protoimpl.MessageState `protogen:"open.v1"`
-	Environment   string                 `protobuf:"bytes,1,opt,name=environment,proto3" json:"environment,omitempty"`
-	Key           string                 `protobuf:"bytes,2,opt,name=key,proto3" json:"key,omitempty"`
-	Archived      bool                   `protobuf:"varint,3,opt,name=archived,proto3" json:"archived,omitempty"`
-	Write         *WriteOptions          `protobuf:"bytes,15,opt,name=write,proto3" json:"write,omitempty"`
+	state       protoimpl.MessageState `protogen:"open.v1"`
+	Environment string                 `protobuf:"bytes,1,opt,name=environment,proto3" json:"environment,omitempty"`
+	Key         string                 `protobuf:"bytes,2,opt,name=key,proto3" json:"key,omitempty"`
+	Archived    bool                   `protobuf:"varint,3,opt,name=archived,proto3" json:"archived,omitempty"`
+	// Instead of key: archives or unarchives several flags atomically.
+	Keys []string `protobuf:"bytes,4,rep,name=keys,proto3" json:"keys,omitempty"`
+	// With keys: the flags that may be removed although they are in use. Unlike write.confirmed, it confirms no other flag.
+	ConfirmedKeys []string `protobuf:"bytes,5,rep,name=confirmed_keys,json=confirmedKeys,proto3" json:"confirmed_keys,omitempty"`
+	// With keys: rejects the write with CONFLICT if one of the flags was edited after this revision; 0 accepts any edit.
+	BaseRevision  uint64        `protobuf:"varint,6,opt,name=base_revision,json=baseRevision,proto3" json:"base_revision,omitempty"`
+	Write         *WriteOptions `protobuf:"bytes,15,opt,name=write,proto3" json:"write,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -2204,6 +2219,27 @@ func (x *SetArchivedRequest) GetArchived() bool {
 		return x.Archived
 	}
 	return false
+}
+
+func (x *SetArchivedRequest) GetKeys() []string {
+	if x != nil {
+		return x.Keys
+	}
+	return nil
+}
+
+func (x *SetArchivedRequest) GetConfirmedKeys() []string {
+	if x != nil {
+		return x.ConfirmedKeys
+	}
+	return nil
+}
+
+func (x *SetArchivedRequest) GetBaseRevision() uint64 {
+	if x != nil {
+		return x.BaseRevision
+	}
+	return 0
 }
 
 func (x *SetArchivedRequest) GetWrite() *WriteOptions {
@@ -2289,6 +2325,84 @@ func (x *EditTagsRequest) GetWrite() *WriteOptions {
 	return nil
 }
 
+type SetOwnerRequest struct {
+	state       protoimpl.MessageState `protogen:"open.v1"`
+	Environment string                 `protobuf:"bytes,1,opt,name=environment,proto3" json:"environment,omitempty"`
+	Keys        []string               `protobuf:"bytes,2,rep,name=keys,proto3" json:"keys,omitempty"`
+	// Empty removes the owner.
+	Owner string `protobuf:"bytes,3,opt,name=owner,proto3" json:"owner,omitempty"`
+	// Rejects the write with CONFLICT if one of the flags was edited after this revision; 0 accepts any edit.
+	BaseRevision  uint64        `protobuf:"varint,4,opt,name=base_revision,json=baseRevision,proto3" json:"base_revision,omitempty"`
+	Write         *WriteOptions `protobuf:"bytes,15,opt,name=write,proto3" json:"write,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *SetOwnerRequest) Reset() {
+	*x = SetOwnerRequest{}
+	mi := &file_hoist_v1_flag_proto_msgTypes[26]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *SetOwnerRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*SetOwnerRequest) ProtoMessage() {}
+
+func (x *SetOwnerRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_hoist_v1_flag_proto_msgTypes[26]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use SetOwnerRequest.ProtoReflect.Descriptor instead.
+func (*SetOwnerRequest) Descriptor() ([]byte, []int) {
+	return file_hoist_v1_flag_proto_rawDescGZIP(), []int{26}
+}
+
+func (x *SetOwnerRequest) GetEnvironment() string {
+	if x != nil {
+		return x.Environment
+	}
+	return ""
+}
+
+func (x *SetOwnerRequest) GetKeys() []string {
+	if x != nil {
+		return x.Keys
+	}
+	return nil
+}
+
+func (x *SetOwnerRequest) GetOwner() string {
+	if x != nil {
+		return x.Owner
+	}
+	return ""
+}
+
+func (x *SetOwnerRequest) GetBaseRevision() uint64 {
+	if x != nil {
+		return x.BaseRevision
+	}
+	return 0
+}
+
+func (x *SetOwnerRequest) GetWrite() *WriteOptions {
+	if x != nil {
+		return x.Write
+	}
+	return nil
+}
+
 type KillRequest struct {
 	state       protoimpl.MessageState `protogen:"open.v1"`
 	Environment string                 `protobuf:"bytes,1,opt,name=environment,proto3" json:"environment,omitempty"`
@@ -2301,15 +2415,17 @@ type KillRequest struct {
 	All  bool     `protobuf:"varint,6,opt,name=all,proto3" json:"all,omitempty"`
 	// A flag that is already killed serves the off variant of its current definition, instead of the
 	// one that it had when it was killed. Needs key or keys. A warning shows both values.
-	Update        bool          `protobuf:"varint,7,opt,name=update,proto3" json:"update,omitempty"`
-	Write         *WriteOptions `protobuf:"bytes,15,opt,name=write,proto3" json:"write,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	Update bool `protobuf:"varint,7,opt,name=update,proto3" json:"update,omitempty"`
+	// With keys: a flag that cannot be killed is listed in FlagReceipt.skipped, instead of failing the kill of the others.
+	SkipUnkillable bool          `protobuf:"varint,8,opt,name=skip_unkillable,json=skipUnkillable,proto3" json:"skip_unkillable,omitempty"`
+	Write          *WriteOptions `protobuf:"bytes,15,opt,name=write,proto3" json:"write,omitempty"`
+	unknownFields  protoimpl.UnknownFields
+	sizeCache      protoimpl.SizeCache
 }
 
 func (x *KillRequest) Reset() {
 	*x = KillRequest{}
-	mi := &file_hoist_v1_flag_proto_msgTypes[26]
+	mi := &file_hoist_v1_flag_proto_msgTypes[27]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2321,7 +2437,7 @@ func (x *KillRequest) String() string {
 func (*KillRequest) ProtoMessage() {}
 
 func (x *KillRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_hoist_v1_flag_proto_msgTypes[26]
+	mi := &file_hoist_v1_flag_proto_msgTypes[27]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2334,7 +2450,7 @@ func (x *KillRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use KillRequest.ProtoReflect.Descriptor instead.
 func (*KillRequest) Descriptor() ([]byte, []int) {
-	return file_hoist_v1_flag_proto_rawDescGZIP(), []int{26}
+	return file_hoist_v1_flag_proto_rawDescGZIP(), []int{27}
 }
 
 func (x *KillRequest) GetEnvironment() string {
@@ -2386,6 +2502,13 @@ func (x *KillRequest) GetUpdate() bool {
 	return false
 }
 
+func (x *KillRequest) GetSkipUnkillable() bool {
+	if x != nil {
+		return x.SkipUnkillable
+	}
+	return false
+}
+
 func (x *KillRequest) GetWrite() *WriteOptions {
 	if x != nil {
 		return x.Write
@@ -2410,7 +2533,7 @@ type UnkillRequest struct {
 
 func (x *UnkillRequest) Reset() {
 	*x = UnkillRequest{}
-	mi := &file_hoist_v1_flag_proto_msgTypes[27]
+	mi := &file_hoist_v1_flag_proto_msgTypes[28]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2422,7 +2545,7 @@ func (x *UnkillRequest) String() string {
 func (*UnkillRequest) ProtoMessage() {}
 
 func (x *UnkillRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_hoist_v1_flag_proto_msgTypes[27]
+	mi := &file_hoist_v1_flag_proto_msgTypes[28]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2435,7 +2558,7 @@ func (x *UnkillRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UnkillRequest.ProtoReflect.Descriptor instead.
 func (*UnkillRequest) Descriptor() ([]byte, []int) {
-	return file_hoist_v1_flag_proto_rawDescGZIP(), []int{27}
+	return file_hoist_v1_flag_proto_rawDescGZIP(), []int{28}
 }
 
 func (x *UnkillRequest) GetEnvironment() string {
@@ -2488,17 +2611,23 @@ func (x *UnkillRequest) GetWrite() *WriteOptions {
 }
 
 type DeleteFlagRequest struct {
-	state         protoimpl.MessageState `protogen:"open.v1"`
-	Environment   string                 `protobuf:"bytes,1,opt,name=environment,proto3" json:"environment,omitempty"`
-	Key           string                 `protobuf:"bytes,2,opt,name=key,proto3" json:"key,omitempty"`
-	Write         *WriteOptions          `protobuf:"bytes,15,opt,name=write,proto3" json:"write,omitempty"`
+	state       protoimpl.MessageState `protogen:"open.v1"`
+	Environment string                 `protobuf:"bytes,1,opt,name=environment,proto3" json:"environment,omitempty"`
+	Key         string                 `protobuf:"bytes,2,opt,name=key,proto3" json:"key,omitempty"`
+	// Instead of key: deletes several flags atomically.
+	Keys []string `protobuf:"bytes,3,rep,name=keys,proto3" json:"keys,omitempty"`
+	// With keys: the flags that may be removed although they are in use. Unlike write.confirmed, it confirms no other flag.
+	ConfirmedKeys []string `protobuf:"bytes,4,rep,name=confirmed_keys,json=confirmedKeys,proto3" json:"confirmed_keys,omitempty"`
+	// With keys: rejects the write with CONFLICT if one of the flags was edited after this revision; 0 accepts any edit.
+	BaseRevision  uint64        `protobuf:"varint,5,opt,name=base_revision,json=baseRevision,proto3" json:"base_revision,omitempty"`
+	Write         *WriteOptions `protobuf:"bytes,15,opt,name=write,proto3" json:"write,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *DeleteFlagRequest) Reset() {
 	*x = DeleteFlagRequest{}
-	mi := &file_hoist_v1_flag_proto_msgTypes[28]
+	mi := &file_hoist_v1_flag_proto_msgTypes[29]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2510,7 +2639,7 @@ func (x *DeleteFlagRequest) String() string {
 func (*DeleteFlagRequest) ProtoMessage() {}
 
 func (x *DeleteFlagRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_hoist_v1_flag_proto_msgTypes[28]
+	mi := &file_hoist_v1_flag_proto_msgTypes[29]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2523,7 +2652,7 @@ func (x *DeleteFlagRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DeleteFlagRequest.ProtoReflect.Descriptor instead.
 func (*DeleteFlagRequest) Descriptor() ([]byte, []int) {
-	return file_hoist_v1_flag_proto_rawDescGZIP(), []int{28}
+	return file_hoist_v1_flag_proto_rawDescGZIP(), []int{29}
 }
 
 func (x *DeleteFlagRequest) GetEnvironment() string {
@@ -2540,6 +2669,27 @@ func (x *DeleteFlagRequest) GetKey() string {
 	return ""
 }
 
+func (x *DeleteFlagRequest) GetKeys() []string {
+	if x != nil {
+		return x.Keys
+	}
+	return nil
+}
+
+func (x *DeleteFlagRequest) GetConfirmedKeys() []string {
+	if x != nil {
+		return x.ConfirmedKeys
+	}
+	return nil
+}
+
+func (x *DeleteFlagRequest) GetBaseRevision() uint64 {
+	if x != nil {
+		return x.BaseRevision
+	}
+	return 0
+}
+
 func (x *DeleteFlagRequest) GetWrite() *WriteOptions {
 	if x != nil {
 		return x.Write
@@ -2553,15 +2703,20 @@ type FlagReceipt struct {
 	// The flag after the write; absent when it was deleted and for a dry run.
 	State *FlagState `protobuf:"bytes,1,opt,name=state,proto3" json:"state,omitempty"`
 	// For a write of several flags: the keys of the selected flags.
-	Keys          []string `protobuf:"bytes,2,rep,name=keys,proto3" json:"keys,omitempty"`
-	Receipt       *Receipt `protobuf:"bytes,15,opt,name=receipt,proto3" json:"receipt,omitempty"`
+	Keys []string `protobuf:"bytes,2,rep,name=keys,proto3" json:"keys,omitempty"`
+	// For a dry run that archives or deletes flags by keys: why applications may still evaluate a flag, by key. Unlike the warnings of the
+	// receipt, it is complete.
+	InUse map[string]string `protobuf:"bytes,3,rep,name=in_use,json=inUse,proto3" json:"in_use,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"bytes,2,opt,name=value"`
+	// For a kill with skip_unkillable: why a flag was not killed, by key.
+	Skipped       map[string]string `protobuf:"bytes,4,rep,name=skipped,proto3" json:"skipped,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"bytes,2,opt,name=value"`
+	Receipt       *Receipt          `protobuf:"bytes,15,opt,name=receipt,proto3" json:"receipt,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *FlagReceipt) Reset() {
 	*x = FlagReceipt{}
-	mi := &file_hoist_v1_flag_proto_msgTypes[29]
+	mi := &file_hoist_v1_flag_proto_msgTypes[30]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2573,7 +2728,7 @@ func (x *FlagReceipt) String() string {
 func (*FlagReceipt) ProtoMessage() {}
 
 func (x *FlagReceipt) ProtoReflect() protoreflect.Message {
-	mi := &file_hoist_v1_flag_proto_msgTypes[29]
+	mi := &file_hoist_v1_flag_proto_msgTypes[30]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2586,7 +2741,7 @@ func (x *FlagReceipt) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FlagReceipt.ProtoReflect.Descriptor instead.
 func (*FlagReceipt) Descriptor() ([]byte, []int) {
-	return file_hoist_v1_flag_proto_rawDescGZIP(), []int{29}
+	return file_hoist_v1_flag_proto_rawDescGZIP(), []int{30}
 }
 
 func (x *FlagReceipt) GetState() *FlagState {
@@ -2599,6 +2754,20 @@ func (x *FlagReceipt) GetState() *FlagState {
 func (x *FlagReceipt) GetKeys() []string {
 	if x != nil {
 		return x.Keys
+	}
+	return nil
+}
+
+func (x *FlagReceipt) GetInUse() map[string]string {
+	if x != nil {
+		return x.InUse
+	}
+	return nil
+}
+
+func (x *FlagReceipt) GetSkipped() map[string]string {
+	if x != nil {
+		return x.Skipped
 	}
 	return nil
 }
@@ -2626,7 +2795,7 @@ type StaleRequest struct {
 
 func (x *StaleRequest) Reset() {
 	*x = StaleRequest{}
-	mi := &file_hoist_v1_flag_proto_msgTypes[30]
+	mi := &file_hoist_v1_flag_proto_msgTypes[31]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2638,7 +2807,7 @@ func (x *StaleRequest) String() string {
 func (*StaleRequest) ProtoMessage() {}
 
 func (x *StaleRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_hoist_v1_flag_proto_msgTypes[30]
+	mi := &file_hoist_v1_flag_proto_msgTypes[31]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2651,7 +2820,7 @@ func (x *StaleRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StaleRequest.ProtoReflect.Descriptor instead.
 func (*StaleRequest) Descriptor() ([]byte, []int) {
-	return file_hoist_v1_flag_proto_rawDescGZIP(), []int{30}
+	return file_hoist_v1_flag_proto_rawDescGZIP(), []int{31}
 }
 
 func (x *StaleRequest) GetEnvironment() string {
@@ -2706,7 +2875,7 @@ type StaleResponse struct {
 
 func (x *StaleResponse) Reset() {
 	*x = StaleResponse{}
-	mi := &file_hoist_v1_flag_proto_msgTypes[31]
+	mi := &file_hoist_v1_flag_proto_msgTypes[32]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2718,7 +2887,7 @@ func (x *StaleResponse) String() string {
 func (*StaleResponse) ProtoMessage() {}
 
 func (x *StaleResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_hoist_v1_flag_proto_msgTypes[31]
+	mi := &file_hoist_v1_flag_proto_msgTypes[32]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2731,7 +2900,7 @@ func (x *StaleResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StaleResponse.ProtoReflect.Descriptor instead.
 func (*StaleResponse) Descriptor() ([]byte, []int) {
-	return file_hoist_v1_flag_proto_rawDescGZIP(), []int{31}
+	return file_hoist_v1_flag_proto_rawDescGZIP(), []int{32}
 }
 
 func (x *StaleResponse) GetFlags() []*StaleFlag {
@@ -2795,7 +2964,7 @@ type StaleFlag struct {
 
 func (x *StaleFlag) Reset() {
 	*x = StaleFlag{}
-	mi := &file_hoist_v1_flag_proto_msgTypes[32]
+	mi := &file_hoist_v1_flag_proto_msgTypes[33]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2807,7 +2976,7 @@ func (x *StaleFlag) String() string {
 func (*StaleFlag) ProtoMessage() {}
 
 func (x *StaleFlag) ProtoReflect() protoreflect.Message {
-	mi := &file_hoist_v1_flag_proto_msgTypes[32]
+	mi := &file_hoist_v1_flag_proto_msgTypes[33]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2820,7 +2989,7 @@ func (x *StaleFlag) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StaleFlag.ProtoReflect.Descriptor instead.
 func (*StaleFlag) Descriptor() ([]byte, []int) {
-	return file_hoist_v1_flag_proto_rawDescGZIP(), []int{32}
+	return file_hoist_v1_flag_proto_rawDescGZIP(), []int{33}
 }
 
 func (x *StaleFlag) GetKey() string {
@@ -2906,7 +3075,7 @@ type ConstantResult struct {
 
 func (x *ConstantResult) Reset() {
 	*x = ConstantResult{}
-	mi := &file_hoist_v1_flag_proto_msgTypes[33]
+	mi := &file_hoist_v1_flag_proto_msgTypes[34]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2918,7 +3087,7 @@ func (x *ConstantResult) String() string {
 func (*ConstantResult) ProtoMessage() {}
 
 func (x *ConstantResult) ProtoReflect() protoreflect.Message {
-	mi := &file_hoist_v1_flag_proto_msgTypes[33]
+	mi := &file_hoist_v1_flag_proto_msgTypes[34]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2931,7 +3100,7 @@ func (x *ConstantResult) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ConstantResult.ProtoReflect.Descriptor instead.
 func (*ConstantResult) Descriptor() ([]byte, []int) {
-	return file_hoist_v1_flag_proto_rawDescGZIP(), []int{33}
+	return file_hoist_v1_flag_proto_rawDescGZIP(), []int{34}
 }
 
 func (x *ConstantResult) GetVariant() string {
@@ -2964,7 +3133,7 @@ type HistoryRequest struct {
 
 func (x *HistoryRequest) Reset() {
 	*x = HistoryRequest{}
-	mi := &file_hoist_v1_flag_proto_msgTypes[34]
+	mi := &file_hoist_v1_flag_proto_msgTypes[35]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2976,7 +3145,7 @@ func (x *HistoryRequest) String() string {
 func (*HistoryRequest) ProtoMessage() {}
 
 func (x *HistoryRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_hoist_v1_flag_proto_msgTypes[34]
+	mi := &file_hoist_v1_flag_proto_msgTypes[35]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2989,7 +3158,7 @@ func (x *HistoryRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use HistoryRequest.ProtoReflect.Descriptor instead.
 func (*HistoryRequest) Descriptor() ([]byte, []int) {
-	return file_hoist_v1_flag_proto_rawDescGZIP(), []int{34}
+	return file_hoist_v1_flag_proto_rawDescGZIP(), []int{35}
 }
 
 func (x *HistoryRequest) GetEnvironment() string {
@@ -3040,7 +3209,7 @@ type HistoryResponse struct {
 
 func (x *HistoryResponse) Reset() {
 	*x = HistoryResponse{}
-	mi := &file_hoist_v1_flag_proto_msgTypes[35]
+	mi := &file_hoist_v1_flag_proto_msgTypes[36]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3052,7 +3221,7 @@ func (x *HistoryResponse) String() string {
 func (*HistoryResponse) ProtoMessage() {}
 
 func (x *HistoryResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_hoist_v1_flag_proto_msgTypes[35]
+	mi := &file_hoist_v1_flag_proto_msgTypes[36]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3065,7 +3234,7 @@ func (x *HistoryResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use HistoryResponse.ProtoReflect.Descriptor instead.
 func (*HistoryResponse) Descriptor() ([]byte, []int) {
-	return file_hoist_v1_flag_proto_rawDescGZIP(), []int{35}
+	return file_hoist_v1_flag_proto_rawDescGZIP(), []int{36}
 }
 
 func (x *HistoryResponse) GetVersions() []*Version {
@@ -3102,7 +3271,7 @@ type RestoreRequest struct {
 
 func (x *RestoreRequest) Reset() {
 	*x = RestoreRequest{}
-	mi := &file_hoist_v1_flag_proto_msgTypes[36]
+	mi := &file_hoist_v1_flag_proto_msgTypes[37]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3114,7 +3283,7 @@ func (x *RestoreRequest) String() string {
 func (*RestoreRequest) ProtoMessage() {}
 
 func (x *RestoreRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_hoist_v1_flag_proto_msgTypes[36]
+	mi := &file_hoist_v1_flag_proto_msgTypes[37]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3127,7 +3296,7 @@ func (x *RestoreRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RestoreRequest.ProtoReflect.Descriptor instead.
 func (*RestoreRequest) Descriptor() ([]byte, []int) {
-	return file_hoist_v1_flag_proto_rawDescGZIP(), []int{36}
+	return file_hoist_v1_flag_proto_rawDescGZIP(), []int{37}
 }
 
 func (x *RestoreRequest) GetEnvironment() string {
@@ -3312,7 +3481,7 @@ const file_hoist_v1_flag_proto_rawDesc = "" +
 	"\x04path\x18\x01 \x01(\tR\x04path\x12\x14\n" +
 	"\x05label\x18\x02 \x01(\tR\x05label\x12\x16\n" +
 	"\x06edited\x18\x03 \x01(\tR\x06edited\x12\x16\n" +
-	"\x06stored\x18\x04 \x01(\tR\x06stored\"\xaa\x03\n" +
+	"\x06stored\x18\x04 \x01(\tR\x06stored\"\xcb\x03\n" +
 	"\x10ListFlagsRequest\x12 \n" +
 	"\venvironment\x18\x01 \x01(\tR\venvironment\x12\x14\n" +
 	"\x05query\x18\x02 \x01(\tR\x05query\x12\x12\n" +
@@ -3328,7 +3497,9 @@ const file_hoist_v1_flag_proto_rawDesc = "" +
 	" \x01(\tR\tpageToken\x12\x1f\n" +
 	"\vkey_pattern\x18\v \x01(\tR\n" +
 	"keyPattern\x12\x1a\n" +
-	"\bmentions\x18\f \x01(\tR\bmentions\x12)\n" +
+	"\bmentions\x18\f \x01(\tR\bmentions\x12\x1f\n" +
+	"\vignore_case\x18\r \x01(\bR\n" +
+	"ignoreCase\x12)\n" +
 	"\x04read\x18\x0f \x01(\v2\x15.hoist.v1.ReadOptionsR\x04readB\n" +
 	"\n" +
 	"\b_enabledB\t\n" +
@@ -3361,18 +3532,27 @@ const file_hoist_v1_flag_proto_rawDesc = "" +
 	"\aenabled\x18\x03 \x01(\bR\aenabled\x12\x12\n" +
 	"\x04keys\x18\x04 \x03(\tR\x04keys\x12\x16\n" +
 	"\x06resume\x18\x05 \x01(\bR\x06resume\x12,\n" +
-	"\x05write\x18\x0f \x01(\v2\x16.hoist.v1.WriteOptionsR\x05write\"\x92\x01\n" +
+	"\x05write\x18\x0f \x01(\v2\x16.hoist.v1.WriteOptionsR\x05write\"\xf2\x01\n" +
 	"\x12SetArchivedRequest\x12 \n" +
 	"\venvironment\x18\x01 \x01(\tR\venvironment\x12\x10\n" +
 	"\x03key\x18\x02 \x01(\tR\x03key\x12\x1a\n" +
-	"\barchived\x18\x03 \x01(\bR\barchived\x12,\n" +
+	"\barchived\x18\x03 \x01(\bR\barchived\x12\x12\n" +
+	"\x04keys\x18\x04 \x03(\tR\x04keys\x12%\n" +
+	"\x0econfirmed_keys\x18\x05 \x03(\tR\rconfirmedKeys\x12#\n" +
+	"\rbase_revision\x18\x06 \x01(\x04R\fbaseRevision\x12,\n" +
 	"\x05write\x18\x0f \x01(\v2\x16.hoist.v1.WriteOptionsR\x05write\"\x9f\x01\n" +
 	"\x0fEditTagsRequest\x12 \n" +
 	"\venvironment\x18\x01 \x01(\tR\venvironment\x12\x12\n" +
 	"\x04keys\x18\x02 \x03(\tR\x04keys\x12\x10\n" +
 	"\x03add\x18\x03 \x03(\tR\x03add\x12\x16\n" +
 	"\x06remove\x18\x04 \x03(\tR\x06remove\x12,\n" +
-	"\x05write\x18\x0f \x01(\v2\x16.hoist.v1.WriteOptionsR\x05write\"\xd7\x01\n" +
+	"\x05write\x18\x0f \x01(\v2\x16.hoist.v1.WriteOptionsR\x05write\"\xb0\x01\n" +
+	"\x0fSetOwnerRequest\x12 \n" +
+	"\venvironment\x18\x01 \x01(\tR\venvironment\x12\x12\n" +
+	"\x04keys\x18\x02 \x03(\tR\x04keys\x12\x14\n" +
+	"\x05owner\x18\x03 \x01(\tR\x05owner\x12#\n" +
+	"\rbase_revision\x18\x04 \x01(\x04R\fbaseRevision\x12,\n" +
+	"\x05write\x18\x0f \x01(\v2\x16.hoist.v1.WriteOptionsR\x05write\"\x80\x02\n" +
 	"\vKillRequest\x12 \n" +
 	"\venvironment\x18\x01 \x01(\tR\venvironment\x12\x10\n" +
 	"\x03key\x18\x02 \x01(\tR\x03key\x12\x16\n" +
@@ -3380,7 +3560,8 @@ const file_hoist_v1_flag_proto_rawDesc = "" +
 	"\x04keys\x18\x04 \x03(\tR\x04keys\x12\x10\n" +
 	"\x03tag\x18\x05 \x01(\tR\x03tag\x12\x10\n" +
 	"\x03all\x18\x06 \x01(\bR\x03all\x12\x16\n" +
-	"\x06update\x18\a \x01(\bR\x06update\x12,\n" +
+	"\x06update\x18\a \x01(\bR\x06update\x12'\n" +
+	"\x0fskip_unkillable\x18\b \x01(\bR\x0eskipUnkillable\x12,\n" +
 	"\x05write\x18\x0f \x01(\v2\x16.hoist.v1.WriteOptionsR\x05write\"\xc1\x01\n" +
 	"\rUnkillRequest\x12 \n" +
 	"\venvironment\x18\x01 \x01(\tR\venvironment\x12\x10\n" +
@@ -3389,15 +3570,27 @@ const file_hoist_v1_flag_proto_rawDesc = "" +
 	"\x03tag\x18\x05 \x01(\tR\x03tag\x12\x10\n" +
 	"\x03all\x18\x06 \x01(\bR\x03all\x12\x16\n" +
 	"\x06resume\x18\a \x01(\bR\x06resume\x12,\n" +
-	"\x05write\x18\x0f \x01(\v2\x16.hoist.v1.WriteOptionsR\x05write\"u\n" +
+	"\x05write\x18\x0f \x01(\v2\x16.hoist.v1.WriteOptionsR\x05write\"\xd5\x01\n" +
 	"\x11DeleteFlagRequest\x12 \n" +
 	"\venvironment\x18\x01 \x01(\tR\venvironment\x12\x10\n" +
-	"\x03key\x18\x02 \x01(\tR\x03key\x12,\n" +
-	"\x05write\x18\x0f \x01(\v2\x16.hoist.v1.WriteOptionsR\x05write\"y\n" +
+	"\x03key\x18\x02 \x01(\tR\x03key\x12\x12\n" +
+	"\x04keys\x18\x03 \x03(\tR\x04keys\x12%\n" +
+	"\x0econfirmed_keys\x18\x04 \x03(\tR\rconfirmedKeys\x12#\n" +
+	"\rbase_revision\x18\x05 \x01(\x04R\fbaseRevision\x12,\n" +
+	"\x05write\x18\x0f \x01(\v2\x16.hoist.v1.WriteOptionsR\x05write\"\xe6\x02\n" +
 	"\vFlagReceipt\x12)\n" +
 	"\x05state\x18\x01 \x01(\v2\x13.hoist.v1.FlagStateR\x05state\x12\x12\n" +
-	"\x04keys\x18\x02 \x03(\tR\x04keys\x12+\n" +
-	"\areceipt\x18\x0f \x01(\v2\x11.hoist.v1.ReceiptR\areceipt\"\xa8\x01\n" +
+	"\x04keys\x18\x02 \x03(\tR\x04keys\x127\n" +
+	"\x06in_use\x18\x03 \x03(\v2 .hoist.v1.FlagReceipt.InUseEntryR\x05inUse\x12<\n" +
+	"\askipped\x18\x04 \x03(\v2\".hoist.v1.FlagReceipt.SkippedEntryR\askipped\x12+\n" +
+	"\areceipt\x18\x0f \x01(\v2\x11.hoist.v1.ReceiptR\areceipt\x1a8\n" +
+	"\n" +
+	"InUseEntry\x12\x10\n" +
+	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
+	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\x1a:\n" +
+	"\fSkippedEntry\x12\x10\n" +
+	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
+	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"\xa8\x01\n" +
 	"\fStaleRequest\x12 \n" +
 	"\venvironment\x18\x01 \x01(\tR\venvironment\x12\x12\n" +
 	"\x04days\x18\x02 \x01(\x05R\x04days\x12\x10\n" +
@@ -3443,7 +3636,7 @@ const file_hoist_v1_flag_proto_rawDesc = "" +
 	"\venvironment\x18\x01 \x01(\tR\venvironment\x12\x10\n" +
 	"\x03key\x18\x02 \x01(\tR\x03key\x12\x1a\n" +
 	"\brevision\x18\x03 \x01(\x04R\brevision\x12,\n" +
-	"\x05write\x18\x0f \x01(\v2\x16.hoist.v1.WriteOptionsR\x05write2\xac\x06\n" +
+	"\x05write\x18\x0f \x01(\v2\x16.hoist.v1.WriteOptionsR\x05write2\xea\x06\n" +
 	"\vFlagService\x128\n" +
 	"\x05Stale\x12\x16.hoist.v1.StaleRequest\x1a\x17.hoist.v1.StaleResponse\x12?\n" +
 	"\x04List\x12\x1a.hoist.v1.ListFlagsRequest\x1a\x1b.hoist.v1.ListFlagsResponse\x12:\n" +
@@ -3452,7 +3645,8 @@ const file_hoist_v1_flag_proto_rawDesc = "" +
 	"\n" +
 	"SetEnabled\x12\x1b.hoist.v1.SetEnabledRequest\x1a\x15.hoist.v1.FlagReceipt\x12B\n" +
 	"\vSetArchived\x12\x1c.hoist.v1.SetArchivedRequest\x1a\x15.hoist.v1.FlagReceipt\x12<\n" +
-	"\bEditTags\x12\x19.hoist.v1.EditTagsRequest\x1a\x15.hoist.v1.FlagReceipt\x124\n" +
+	"\bEditTags\x12\x19.hoist.v1.EditTagsRequest\x1a\x15.hoist.v1.FlagReceipt\x12<\n" +
+	"\bSetOwner\x12\x19.hoist.v1.SetOwnerRequest\x1a\x15.hoist.v1.FlagReceipt\x124\n" +
 	"\x04Kill\x12\x15.hoist.v1.KillRequest\x1a\x15.hoist.v1.FlagReceipt\x128\n" +
 	"\x06Unkill\x12\x17.hoist.v1.UnkillRequest\x1a\x15.hoist.v1.FlagReceipt\x12<\n" +
 	"\x06Delete\x12\x1b.hoist.v1.DeleteFlagRequest\x1a\x15.hoist.v1.FlagReceipt\x12>\n" +
@@ -3472,7 +3666,7 @@ func file_hoist_v1_flag_proto_rawDescGZIP() []byte {
 	return file_hoist_v1_flag_proto_rawDescData
 }
 
-var file_hoist_v1_flag_proto_msgTypes = make([]protoimpl.MessageInfo, 41)
+var file_hoist_v1_flag_proto_msgTypes = make([]protoimpl.MessageInfo, 44)
 var file_hoist_v1_flag_proto_goTypes = []any{
 	(*Flag)(nil),                  // 0: hoist.v1.Flag
 	(*Variant)(nil),               // 1: hoist.v1.Variant
@@ -3500,134 +3694,142 @@ var file_hoist_v1_flag_proto_goTypes = []any{
 	(*SetEnabledRequest)(nil),     // 23: hoist.v1.SetEnabledRequest
 	(*SetArchivedRequest)(nil),    // 24: hoist.v1.SetArchivedRequest
 	(*EditTagsRequest)(nil),       // 25: hoist.v1.EditTagsRequest
-	(*KillRequest)(nil),           // 26: hoist.v1.KillRequest
-	(*UnkillRequest)(nil),         // 27: hoist.v1.UnkillRequest
-	(*DeleteFlagRequest)(nil),     // 28: hoist.v1.DeleteFlagRequest
-	(*FlagReceipt)(nil),           // 29: hoist.v1.FlagReceipt
-	(*StaleRequest)(nil),          // 30: hoist.v1.StaleRequest
-	(*StaleResponse)(nil),         // 31: hoist.v1.StaleResponse
-	(*StaleFlag)(nil),             // 32: hoist.v1.StaleFlag
-	(*ConstantResult)(nil),        // 33: hoist.v1.ConstantResult
-	(*HistoryRequest)(nil),        // 34: hoist.v1.HistoryRequest
-	(*HistoryResponse)(nil),       // 35: hoist.v1.HistoryResponse
-	(*RestoreRequest)(nil),        // 36: hoist.v1.RestoreRequest
-	nil,                           // 37: hoist.v1.Flag.AnnotationsEntry
-	nil,                           // 38: hoist.v1.Flag.MetadataEntry
-	nil,                           // 39: hoist.v1.Flag.UntilEntry
-	nil,                           // 40: hoist.v1.HistoryResponse.RemovedUntilEntry
-	(*structpb.Value)(nil),        // 41: google.protobuf.Value
-	(*timestamppb.Timestamp)(nil), // 42: google.protobuf.Timestamp
-	(*Problem)(nil),               // 43: hoist.v1.Problem
-	(*Actor)(nil),                 // 44: hoist.v1.Actor
-	(*ChangeOrigin)(nil),          // 45: hoist.v1.ChangeOrigin
-	(*Effect)(nil),                // 46: hoist.v1.Effect
-	(*ReadOptions)(nil),           // 47: hoist.v1.ReadOptions
-	(*Position)(nil),              // 48: hoist.v1.Position
-	(*WriteOptions)(nil),          // 49: hoist.v1.WriteOptions
-	(*Receipt)(nil),               // 50: hoist.v1.Receipt
+	(*SetOwnerRequest)(nil),       // 26: hoist.v1.SetOwnerRequest
+	(*KillRequest)(nil),           // 27: hoist.v1.KillRequest
+	(*UnkillRequest)(nil),         // 28: hoist.v1.UnkillRequest
+	(*DeleteFlagRequest)(nil),     // 29: hoist.v1.DeleteFlagRequest
+	(*FlagReceipt)(nil),           // 30: hoist.v1.FlagReceipt
+	(*StaleRequest)(nil),          // 31: hoist.v1.StaleRequest
+	(*StaleResponse)(nil),         // 32: hoist.v1.StaleResponse
+	(*StaleFlag)(nil),             // 33: hoist.v1.StaleFlag
+	(*ConstantResult)(nil),        // 34: hoist.v1.ConstantResult
+	(*HistoryRequest)(nil),        // 35: hoist.v1.HistoryRequest
+	(*HistoryResponse)(nil),       // 36: hoist.v1.HistoryResponse
+	(*RestoreRequest)(nil),        // 37: hoist.v1.RestoreRequest
+	nil,                           // 38: hoist.v1.Flag.AnnotationsEntry
+	nil,                           // 39: hoist.v1.Flag.MetadataEntry
+	nil,                           // 40: hoist.v1.Flag.UntilEntry
+	nil,                           // 41: hoist.v1.FlagReceipt.InUseEntry
+	nil,                           // 42: hoist.v1.FlagReceipt.SkippedEntry
+	nil,                           // 43: hoist.v1.HistoryResponse.RemovedUntilEntry
+	(*structpb.Value)(nil),        // 44: google.protobuf.Value
+	(*timestamppb.Timestamp)(nil), // 45: google.protobuf.Timestamp
+	(*Problem)(nil),               // 46: hoist.v1.Problem
+	(*Actor)(nil),                 // 47: hoist.v1.Actor
+	(*ChangeOrigin)(nil),          // 48: hoist.v1.ChangeOrigin
+	(*Effect)(nil),                // 49: hoist.v1.Effect
+	(*ReadOptions)(nil),           // 50: hoist.v1.ReadOptions
+	(*Position)(nil),              // 51: hoist.v1.Position
+	(*WriteOptions)(nil),          // 52: hoist.v1.WriteOptions
+	(*Receipt)(nil),               // 53: hoist.v1.Receipt
 }
 var file_hoist_v1_flag_proto_depIdxs = []int32{
-	37, // 0: hoist.v1.Flag.annotations:type_name -> hoist.v1.Flag.AnnotationsEntry
-	38, // 1: hoist.v1.Flag.metadata:type_name -> hoist.v1.Flag.MetadataEntry
-	41, // 2: hoist.v1.Flag.value:type_name -> google.protobuf.Value
+	38, // 0: hoist.v1.Flag.annotations:type_name -> hoist.v1.Flag.AnnotationsEntry
+	39, // 1: hoist.v1.Flag.metadata:type_name -> hoist.v1.Flag.MetadataEntry
+	44, // 2: hoist.v1.Flag.value:type_name -> google.protobuf.Value
 	1,  // 3: hoist.v1.Flag.variants:type_name -> hoist.v1.Variant
 	2,  // 4: hoist.v1.Flag.prerequisites:type_name -> hoist.v1.Prerequisite
 	3,  // 5: hoist.v1.Flag.rules:type_name -> hoist.v1.Rule
 	4,  // 6: hoist.v1.Flag.default:type_name -> hoist.v1.Serve
-	41, // 7: hoist.v1.Flag.schema:type_name -> google.protobuf.Value
-	39, // 8: hoist.v1.Flag.until:type_name -> hoist.v1.Flag.UntilEntry
-	41, // 9: hoist.v1.Variant.value:type_name -> google.protobuf.Value
+	44, // 7: hoist.v1.Flag.schema:type_name -> google.protobuf.Value
+	40, // 8: hoist.v1.Flag.until:type_name -> hoist.v1.Flag.UntilEntry
+	44, // 9: hoist.v1.Variant.value:type_name -> google.protobuf.Value
 	8,  // 10: hoist.v1.Rule.if:type_name -> hoist.v1.Clause
 	4,  // 11: hoist.v1.Rule.then:type_name -> hoist.v1.Serve
 	5,  // 12: hoist.v1.Serve.split:type_name -> hoist.v1.Split
 	6,  // 13: hoist.v1.Split.weights:type_name -> hoist.v1.Weight
 	7,  // 14: hoist.v1.Split.ranges:type_name -> hoist.v1.Range
-	41, // 15: hoist.v1.Clause.values:type_name -> google.protobuf.Value
+	44, // 15: hoist.v1.Clause.values:type_name -> google.protobuf.Value
 	8,  // 16: hoist.v1.Clause.clauses:type_name -> hoist.v1.Clause
 	0,  // 17: hoist.v1.FlagState.flag:type_name -> hoist.v1.Flag
-	42, // 18: hoist.v1.FlagState.updated_at:type_name -> google.protobuf.Timestamp
+	45, // 18: hoist.v1.FlagState.updated_at:type_name -> google.protobuf.Timestamp
 	12, // 19: hoist.v1.FlagState.exposures:type_name -> hoist.v1.Exposure
-	43, // 20: hoist.v1.FlagState.findings:type_name -> hoist.v1.Problem
-	44, // 21: hoist.v1.FlagState.updated_by:type_name -> hoist.v1.Actor
-	45, // 22: hoist.v1.FlagState.origin:type_name -> hoist.v1.ChangeOrigin
-	42, // 23: hoist.v1.FlagState.serves_from:type_name -> google.protobuf.Timestamp
-	42, // 24: hoist.v1.FlagState.changed_at:type_name -> google.protobuf.Timestamp
-	44, // 25: hoist.v1.FlagState.changed_by:type_name -> hoist.v1.Actor
+	46, // 20: hoist.v1.FlagState.findings:type_name -> hoist.v1.Problem
+	47, // 21: hoist.v1.FlagState.updated_by:type_name -> hoist.v1.Actor
+	48, // 22: hoist.v1.FlagState.origin:type_name -> hoist.v1.ChangeOrigin
+	45, // 23: hoist.v1.FlagState.serves_from:type_name -> google.protobuf.Timestamp
+	45, // 24: hoist.v1.FlagState.changed_at:type_name -> google.protobuf.Timestamp
+	47, // 25: hoist.v1.FlagState.changed_by:type_name -> hoist.v1.Actor
 	11, // 26: hoist.v1.FlagTimeline.upcoming:type_name -> hoist.v1.UpcomingChange
-	42, // 27: hoist.v1.UpcomingChange.at:type_name -> google.protobuf.Timestamp
-	42, // 28: hoist.v1.Exposure.at:type_name -> google.protobuf.Timestamp
-	44, // 29: hoist.v1.Exposure.by:type_name -> hoist.v1.Actor
-	42, // 30: hoist.v1.Version.at:type_name -> google.protobuf.Timestamp
-	44, // 31: hoist.v1.Version.actor:type_name -> hoist.v1.Actor
-	45, // 32: hoist.v1.Version.origin:type_name -> hoist.v1.ChangeOrigin
-	46, // 33: hoist.v1.Version.effect:type_name -> hoist.v1.Effect
+	45, // 27: hoist.v1.UpcomingChange.at:type_name -> google.protobuf.Timestamp
+	45, // 28: hoist.v1.Exposure.at:type_name -> google.protobuf.Timestamp
+	47, // 29: hoist.v1.Exposure.by:type_name -> hoist.v1.Actor
+	45, // 30: hoist.v1.Version.at:type_name -> google.protobuf.Timestamp
+	47, // 31: hoist.v1.Version.actor:type_name -> hoist.v1.Actor
+	48, // 32: hoist.v1.Version.origin:type_name -> hoist.v1.ChangeOrigin
+	49, // 33: hoist.v1.Version.effect:type_name -> hoist.v1.Effect
 	0,  // 34: hoist.v1.MergeFlagRequest.base:type_name -> hoist.v1.Flag
 	0,  // 35: hoist.v1.MergeFlagRequest.edited:type_name -> hoist.v1.Flag
 	0,  // 36: hoist.v1.MergeFlagRequest.stored:type_name -> hoist.v1.Flag
 	0,  // 37: hoist.v1.MergeFlagResponse.flag:type_name -> hoist.v1.Flag
 	16, // 38: hoist.v1.MergeFlagResponse.conflicts:type_name -> hoist.v1.MergeConflict
-	47, // 39: hoist.v1.ListFlagsRequest.read:type_name -> hoist.v1.ReadOptions
+	50, // 39: hoist.v1.ListFlagsRequest.read:type_name -> hoist.v1.ReadOptions
 	9,  // 40: hoist.v1.ListFlagsResponse.flags:type_name -> hoist.v1.FlagState
-	48, // 41: hoist.v1.ListFlagsResponse.position:type_name -> hoist.v1.Position
-	47, // 42: hoist.v1.GetFlagRequest.read:type_name -> hoist.v1.ReadOptions
+	51, // 41: hoist.v1.ListFlagsResponse.position:type_name -> hoist.v1.Position
+	50, // 42: hoist.v1.GetFlagRequest.read:type_name -> hoist.v1.ReadOptions
 	9,  // 43: hoist.v1.GetFlagResponse.state:type_name -> hoist.v1.FlagState
 	10, // 44: hoist.v1.GetFlagResponse.timeline:type_name -> hoist.v1.FlagTimeline
-	48, // 45: hoist.v1.GetFlagResponse.position:type_name -> hoist.v1.Position
+	51, // 45: hoist.v1.GetFlagResponse.position:type_name -> hoist.v1.Position
 	0,  // 46: hoist.v1.PutFlagRequest.flag:type_name -> hoist.v1.Flag
 	22, // 47: hoist.v1.PutFlagRequest.target_ends:type_name -> hoist.v1.TargetEnd
-	49, // 48: hoist.v1.PutFlagRequest.write:type_name -> hoist.v1.WriteOptions
-	42, // 49: hoist.v1.TargetEnd.at:type_name -> google.protobuf.Timestamp
-	49, // 50: hoist.v1.SetEnabledRequest.write:type_name -> hoist.v1.WriteOptions
-	49, // 51: hoist.v1.SetArchivedRequest.write:type_name -> hoist.v1.WriteOptions
-	49, // 52: hoist.v1.EditTagsRequest.write:type_name -> hoist.v1.WriteOptions
-	49, // 53: hoist.v1.KillRequest.write:type_name -> hoist.v1.WriteOptions
-	49, // 54: hoist.v1.UnkillRequest.write:type_name -> hoist.v1.WriteOptions
-	49, // 55: hoist.v1.DeleteFlagRequest.write:type_name -> hoist.v1.WriteOptions
-	9,  // 56: hoist.v1.FlagReceipt.state:type_name -> hoist.v1.FlagState
-	50, // 57: hoist.v1.FlagReceipt.receipt:type_name -> hoist.v1.Receipt
-	47, // 58: hoist.v1.StaleRequest.read:type_name -> hoist.v1.ReadOptions
-	32, // 59: hoist.v1.StaleResponse.flags:type_name -> hoist.v1.StaleFlag
-	48, // 60: hoist.v1.StaleResponse.position:type_name -> hoist.v1.Position
-	42, // 61: hoist.v1.StaleFlag.since:type_name -> google.protobuf.Timestamp
-	33, // 62: hoist.v1.StaleFlag.constant:type_name -> hoist.v1.ConstantResult
-	41, // 63: hoist.v1.ConstantResult.value:type_name -> google.protobuf.Value
-	47, // 64: hoist.v1.HistoryRequest.read:type_name -> hoist.v1.ReadOptions
-	13, // 65: hoist.v1.HistoryResponse.versions:type_name -> hoist.v1.Version
-	40, // 66: hoist.v1.HistoryResponse.removed_until:type_name -> hoist.v1.HistoryResponse.RemovedUntilEntry
-	48, // 67: hoist.v1.HistoryResponse.position:type_name -> hoist.v1.Position
-	49, // 68: hoist.v1.RestoreRequest.write:type_name -> hoist.v1.WriteOptions
-	41, // 69: hoist.v1.Flag.MetadataEntry.value:type_name -> google.protobuf.Value
-	30, // 70: hoist.v1.FlagService.Stale:input_type -> hoist.v1.StaleRequest
-	17, // 71: hoist.v1.FlagService.List:input_type -> hoist.v1.ListFlagsRequest
-	19, // 72: hoist.v1.FlagService.Get:input_type -> hoist.v1.GetFlagRequest
-	21, // 73: hoist.v1.FlagService.Put:input_type -> hoist.v1.PutFlagRequest
-	23, // 74: hoist.v1.FlagService.SetEnabled:input_type -> hoist.v1.SetEnabledRequest
-	24, // 75: hoist.v1.FlagService.SetArchived:input_type -> hoist.v1.SetArchivedRequest
-	25, // 76: hoist.v1.FlagService.EditTags:input_type -> hoist.v1.EditTagsRequest
-	26, // 77: hoist.v1.FlagService.Kill:input_type -> hoist.v1.KillRequest
-	27, // 78: hoist.v1.FlagService.Unkill:input_type -> hoist.v1.UnkillRequest
-	28, // 79: hoist.v1.FlagService.Delete:input_type -> hoist.v1.DeleteFlagRequest
-	34, // 80: hoist.v1.FlagService.History:input_type -> hoist.v1.HistoryRequest
-	36, // 81: hoist.v1.FlagService.Restore:input_type -> hoist.v1.RestoreRequest
-	14, // 82: hoist.v1.FlagService.Merge:input_type -> hoist.v1.MergeFlagRequest
-	31, // 83: hoist.v1.FlagService.Stale:output_type -> hoist.v1.StaleResponse
-	18, // 84: hoist.v1.FlagService.List:output_type -> hoist.v1.ListFlagsResponse
-	20, // 85: hoist.v1.FlagService.Get:output_type -> hoist.v1.GetFlagResponse
-	29, // 86: hoist.v1.FlagService.Put:output_type -> hoist.v1.FlagReceipt
-	29, // 87: hoist.v1.FlagService.SetEnabled:output_type -> hoist.v1.FlagReceipt
-	29, // 88: hoist.v1.FlagService.SetArchived:output_type -> hoist.v1.FlagReceipt
-	29, // 89: hoist.v1.FlagService.EditTags:output_type -> hoist.v1.FlagReceipt
-	29, // 90: hoist.v1.FlagService.Kill:output_type -> hoist.v1.FlagReceipt
-	29, // 91: hoist.v1.FlagService.Unkill:output_type -> hoist.v1.FlagReceipt
-	29, // 92: hoist.v1.FlagService.Delete:output_type -> hoist.v1.FlagReceipt
-	35, // 93: hoist.v1.FlagService.History:output_type -> hoist.v1.HistoryResponse
-	29, // 94: hoist.v1.FlagService.Restore:output_type -> hoist.v1.FlagReceipt
-	15, // 95: hoist.v1.FlagService.Merge:output_type -> hoist.v1.MergeFlagResponse
-	83, // [83:96] is the sub-list for method output_type
-	70, // [70:83] is the sub-list for method input_type
-	70, // [70:70] is the sub-list for extension type_name
-	70, // [70:70] is the sub-list for extension extendee
-	0,  // [0:70] is the sub-list for field type_name
+	52, // 48: hoist.v1.PutFlagRequest.write:type_name -> hoist.v1.WriteOptions
+	45, // 49: hoist.v1.TargetEnd.at:type_name -> google.protobuf.Timestamp
+	52, // 50: hoist.v1.SetEnabledRequest.write:type_name -> hoist.v1.WriteOptions
+	52, // 51: hoist.v1.SetArchivedRequest.write:type_name -> hoist.v1.WriteOptions
+	52, // 52: hoist.v1.EditTagsRequest.write:type_name -> hoist.v1.WriteOptions
+	52, // 53: hoist.v1.SetOwnerRequest.write:type_name -> hoist.v1.WriteOptions
+	52, // 54: hoist.v1.KillRequest.write:type_name -> hoist.v1.WriteOptions
+	52, // 55: hoist.v1.UnkillRequest.write:type_name -> hoist.v1.WriteOptions
+	52, // 56: hoist.v1.DeleteFlagRequest.write:type_name -> hoist.v1.WriteOptions
+	9,  // 57: hoist.v1.FlagReceipt.state:type_name -> hoist.v1.FlagState
+	41, // 58: hoist.v1.FlagReceipt.in_use:type_name -> hoist.v1.FlagReceipt.InUseEntry
+	42, // 59: hoist.v1.FlagReceipt.skipped:type_name -> hoist.v1.FlagReceipt.SkippedEntry
+	53, // 60: hoist.v1.FlagReceipt.receipt:type_name -> hoist.v1.Receipt
+	50, // 61: hoist.v1.StaleRequest.read:type_name -> hoist.v1.ReadOptions
+	33, // 62: hoist.v1.StaleResponse.flags:type_name -> hoist.v1.StaleFlag
+	51, // 63: hoist.v1.StaleResponse.position:type_name -> hoist.v1.Position
+	45, // 64: hoist.v1.StaleFlag.since:type_name -> google.protobuf.Timestamp
+	34, // 65: hoist.v1.StaleFlag.constant:type_name -> hoist.v1.ConstantResult
+	44, // 66: hoist.v1.ConstantResult.value:type_name -> google.protobuf.Value
+	50, // 67: hoist.v1.HistoryRequest.read:type_name -> hoist.v1.ReadOptions
+	13, // 68: hoist.v1.HistoryResponse.versions:type_name -> hoist.v1.Version
+	43, // 69: hoist.v1.HistoryResponse.removed_until:type_name -> hoist.v1.HistoryResponse.RemovedUntilEntry
+	51, // 70: hoist.v1.HistoryResponse.position:type_name -> hoist.v1.Position
+	52, // 71: hoist.v1.RestoreRequest.write:type_name -> hoist.v1.WriteOptions
+	44, // 72: hoist.v1.Flag.MetadataEntry.value:type_name -> google.protobuf.Value
+	31, // 73: hoist.v1.FlagService.Stale:input_type -> hoist.v1.StaleRequest
+	17, // 74: hoist.v1.FlagService.List:input_type -> hoist.v1.ListFlagsRequest
+	19, // 75: hoist.v1.FlagService.Get:input_type -> hoist.v1.GetFlagRequest
+	21, // 76: hoist.v1.FlagService.Put:input_type -> hoist.v1.PutFlagRequest
+	23, // 77: hoist.v1.FlagService.SetEnabled:input_type -> hoist.v1.SetEnabledRequest
+	24, // 78: hoist.v1.FlagService.SetArchived:input_type -> hoist.v1.SetArchivedRequest
+	25, // 79: hoist.v1.FlagService.EditTags:input_type -> hoist.v1.EditTagsRequest
+	26, // 80: hoist.v1.FlagService.SetOwner:input_type -> hoist.v1.SetOwnerRequest
+	27, // 81: hoist.v1.FlagService.Kill:input_type -> hoist.v1.KillRequest
+	28, // 82: hoist.v1.FlagService.Unkill:input_type -> hoist.v1.UnkillRequest
+	29, // 83: hoist.v1.FlagService.Delete:input_type -> hoist.v1.DeleteFlagRequest
+	35, // 84: hoist.v1.FlagService.History:input_type -> hoist.v1.HistoryRequest
+	37, // 85: hoist.v1.FlagService.Restore:input_type -> hoist.v1.RestoreRequest
+	14, // 86: hoist.v1.FlagService.Merge:input_type -> hoist.v1.MergeFlagRequest
+	32, // 87: hoist.v1.FlagService.Stale:output_type -> hoist.v1.StaleResponse
+	18, // 88: hoist.v1.FlagService.List:output_type -> hoist.v1.ListFlagsResponse
+	20, // 89: hoist.v1.FlagService.Get:output_type -> hoist.v1.GetFlagResponse
+	30, // 90: hoist.v1.FlagService.Put:output_type -> hoist.v1.FlagReceipt
+	30, // 91: hoist.v1.FlagService.SetEnabled:output_type -> hoist.v1.FlagReceipt
+	30, // 92: hoist.v1.FlagService.SetArchived:output_type -> hoist.v1.FlagReceipt
+	30, // 93: hoist.v1.FlagService.EditTags:output_type -> hoist.v1.FlagReceipt
+	30, // 94: hoist.v1.FlagService.SetOwner:output_type -> hoist.v1.FlagReceipt
+	30, // 95: hoist.v1.FlagService.Kill:output_type -> hoist.v1.FlagReceipt
+	30, // 96: hoist.v1.FlagService.Unkill:output_type -> hoist.v1.FlagReceipt
+	30, // 97: hoist.v1.FlagService.Delete:output_type -> hoist.v1.FlagReceipt
+	36, // 98: hoist.v1.FlagService.History:output_type -> hoist.v1.HistoryResponse
+	30, // 99: hoist.v1.FlagService.Restore:output_type -> hoist.v1.FlagReceipt
+	15, // 100: hoist.v1.FlagService.Merge:output_type -> hoist.v1.MergeFlagResponse
+	87, // [87:101] is the sub-list for method output_type
+	73, // [73:87] is the sub-list for method input_type
+	73, // [73:73] is the sub-list for extension type_name
+	73, // [73:73] is the sub-list for extension extendee
+	0,  // [0:73] is the sub-list for field type_name
 }
 
 func init() { file_hoist_v1_flag_proto_init() }
@@ -3644,7 +3846,7 @@ func file_hoist_v1_flag_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_hoist_v1_flag_proto_rawDesc), len(file_hoist_v1_flag_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   41,
+			NumMessages:   44,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

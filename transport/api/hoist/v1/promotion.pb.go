@@ -92,8 +92,10 @@ type Promotion struct {
 	WarningDetails []*Problem `protobuf:"bytes,41,rep,name=warning_details,json=warningDetails,proto3" json:"warning_details,omitempty"`
 	// As in Change.
 	ReviewPermission *ReviewPermission `protobuf:"bytes,43,opt,name=review_permission,json=reviewPermission,proto3" json:"review_permission,omitempty"`
-	unknownFields    protoimpl.UnknownFields
-	sizeCache        protoimpl.SizeCache
+	// As in Change.
+	Progress      *ReviewProgress `protobuf:"bytes,46,opt,name=progress,proto3" json:"progress,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
 }
 
 func (x *Promotion) Reset() {
@@ -430,6 +432,13 @@ func (x *Promotion) GetWarningDetails() []*Problem {
 func (x *Promotion) GetReviewPermission() *ReviewPermission {
 	if x != nil {
 		return x.ReviewPermission
+	}
+	return nil
+}
+
+func (x *Promotion) GetProgress() *ReviewProgress {
+	if x != nil {
+		return x.Progress
 	}
 	return nil
 }
@@ -1508,7 +1517,7 @@ var File_hoist_v1_promotion_proto protoreflect.FileDescriptor
 
 const file_hoist_v1_promotion_proto_rawDesc = "" +
 	"\n" +
-	"\x18hoist/v1/promotion.proto\x12\bhoist.v1\x1a\x1fgoogle/protobuf/timestamp.proto\x1a\x15hoist/v1/change.proto\x1a\x15hoist/v1/common.proto\"\x9d\x0e\n" +
+	"\x18hoist/v1/promotion.proto\x12\bhoist.v1\x1a\x1fgoogle/protobuf/timestamp.proto\x1a\x15hoist/v1/change.proto\x1a\x15hoist/v1/common.proto\"\xd3\x0e\n" +
 	"\tPromotion\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12\x16\n" +
 	"\x06status\x18\x02 \x01(\tR\x06status\x12-\n" +
@@ -1560,7 +1569,8 @@ const file_hoist_v1_promotion_proto_rawDesc = "" +
 	"\rwritten_flags\x18$ \x03(\tR\fwrittenFlags\x12(\n" +
 	"\x06effect\x18( \x01(\v2\x10.hoist.v1.EffectR\x06effect\x12:\n" +
 	"\x0fwarning_details\x18) \x03(\v2\x11.hoist.v1.ProblemR\x0ewarningDetails\x12G\n" +
-	"\x11review_permission\x18+ \x01(\v2\x1a.hoist.v1.ReviewPermissionR\x10reviewPermission\"\xfe\x01\n" +
+	"\x11review_permission\x18+ \x01(\v2\x1a.hoist.v1.ReviewPermissionR\x10reviewPermission\x124\n" +
+	"\bprogress\x18. \x01(\v2\x18.hoist.v1.ReviewProgressR\bprogress\"\xfe\x01\n" +
 	"\x13PromotionValidation\x12\x14\n" +
 	"\x05valid\x18\x01 \x01(\bR\x05valid\x12*\n" +
 	"\x02at\x18\x02 \x01(\v2\x1a.google.protobuf.TimestampR\x02at\x12'\n" +
@@ -1698,10 +1708,11 @@ var file_hoist_v1_promotion_proto_goTypes = []any{
 	(*Effect)(nil),                   // 23: hoist.v1.Effect
 	(*Problem)(nil),                  // 24: hoist.v1.Problem
 	(*ReviewPermission)(nil),         // 25: hoist.v1.ReviewPermission
-	(*WriteOptions)(nil),             // 26: hoist.v1.WriteOptions
-	(*Receipt)(nil),                  // 27: hoist.v1.Receipt
-	(*ReadOptions)(nil),              // 28: hoist.v1.ReadOptions
-	(*Position)(nil),                 // 29: hoist.v1.Position
+	(*ReviewProgress)(nil),           // 26: hoist.v1.ReviewProgress
+	(*WriteOptions)(nil),             // 27: hoist.v1.WriteOptions
+	(*Receipt)(nil),                  // 28: hoist.v1.Receipt
+	(*ReadOptions)(nil),              // 29: hoist.v1.ReadOptions
+	(*Position)(nil),                 // 30: hoist.v1.Position
 }
 var file_hoist_v1_promotion_proto_depIdxs = []int32{
 	15, // 0: hoist.v1.Promotion.items:type_name -> hoist.v1.ChangedItem
@@ -1720,44 +1731,45 @@ var file_hoist_v1_promotion_proto_depIdxs = []int32{
 	23, // 13: hoist.v1.Promotion.effect:type_name -> hoist.v1.Effect
 	24, // 14: hoist.v1.Promotion.warning_details:type_name -> hoist.v1.Problem
 	25, // 15: hoist.v1.Promotion.review_permission:type_name -> hoist.v1.ReviewPermission
-	17, // 16: hoist.v1.PromotionValidation.at:type_name -> google.protobuf.Timestamp
-	2,  // 17: hoist.v1.PromotionValidation.findings:type_name -> hoist.v1.PromotionFinding
-	26, // 18: hoist.v1.CreatePromotionRequest.write:type_name -> hoist.v1.WriteOptions
-	0,  // 19: hoist.v1.CreatePromotionResponse.promotion:type_name -> hoist.v1.Promotion
-	27, // 20: hoist.v1.CreatePromotionResponse.receipt:type_name -> hoist.v1.Receipt
-	28, // 21: hoist.v1.GetPromotionRequest.read:type_name -> hoist.v1.ReadOptions
-	0,  // 22: hoist.v1.GetPromotionResponse.promotion:type_name -> hoist.v1.Promotion
-	29, // 23: hoist.v1.GetPromotionResponse.position:type_name -> hoist.v1.Position
-	28, // 24: hoist.v1.ListPromotionsRequest.read:type_name -> hoist.v1.ReadOptions
-	0,  // 25: hoist.v1.ListPromotionsResponse.promotions:type_name -> hoist.v1.Promotion
-	29, // 26: hoist.v1.ListPromotionsResponse.position:type_name -> hoist.v1.Position
-	17, // 27: hoist.v1.MovePromotionRequest.scheduled_at:type_name -> google.protobuf.Timestamp
-	26, // 28: hoist.v1.MovePromotionRequest.write:type_name -> hoist.v1.WriteOptions
-	0,  // 29: hoist.v1.MovePromotionResponse.promotion:type_name -> hoist.v1.Promotion
-	27, // 30: hoist.v1.MovePromotionResponse.receipt:type_name -> hoist.v1.Receipt
-	28, // 31: hoist.v1.ComparePromotionRequest.read:type_name -> hoist.v1.ReadOptions
-	15, // 32: hoist.v1.ComparePromotionResponse.items:type_name -> hoist.v1.ChangedItem
-	29, // 33: hoist.v1.ComparePromotionResponse.position:type_name -> hoist.v1.Position
-	28, // 34: hoist.v1.DriftPromotionRequest.read:type_name -> hoist.v1.ReadOptions
-	15, // 35: hoist.v1.DriftPromotionResponse.items:type_name -> hoist.v1.ChangedItem
-	29, // 36: hoist.v1.DriftPromotionResponse.position:type_name -> hoist.v1.Position
-	3,  // 37: hoist.v1.PromotionService.Create:input_type -> hoist.v1.CreatePromotionRequest
-	5,  // 38: hoist.v1.PromotionService.Get:input_type -> hoist.v1.GetPromotionRequest
-	7,  // 39: hoist.v1.PromotionService.List:input_type -> hoist.v1.ListPromotionsRequest
-	9,  // 40: hoist.v1.PromotionService.Move:input_type -> hoist.v1.MovePromotionRequest
-	11, // 41: hoist.v1.PromotionService.Compare:input_type -> hoist.v1.ComparePromotionRequest
-	13, // 42: hoist.v1.PromotionService.Drift:input_type -> hoist.v1.DriftPromotionRequest
-	4,  // 43: hoist.v1.PromotionService.Create:output_type -> hoist.v1.CreatePromotionResponse
-	6,  // 44: hoist.v1.PromotionService.Get:output_type -> hoist.v1.GetPromotionResponse
-	8,  // 45: hoist.v1.PromotionService.List:output_type -> hoist.v1.ListPromotionsResponse
-	10, // 46: hoist.v1.PromotionService.Move:output_type -> hoist.v1.MovePromotionResponse
-	12, // 47: hoist.v1.PromotionService.Compare:output_type -> hoist.v1.ComparePromotionResponse
-	14, // 48: hoist.v1.PromotionService.Drift:output_type -> hoist.v1.DriftPromotionResponse
-	43, // [43:49] is the sub-list for method output_type
-	37, // [37:43] is the sub-list for method input_type
-	37, // [37:37] is the sub-list for extension type_name
-	37, // [37:37] is the sub-list for extension extendee
-	0,  // [0:37] is the sub-list for field type_name
+	26, // 16: hoist.v1.Promotion.progress:type_name -> hoist.v1.ReviewProgress
+	17, // 17: hoist.v1.PromotionValidation.at:type_name -> google.protobuf.Timestamp
+	2,  // 18: hoist.v1.PromotionValidation.findings:type_name -> hoist.v1.PromotionFinding
+	27, // 19: hoist.v1.CreatePromotionRequest.write:type_name -> hoist.v1.WriteOptions
+	0,  // 20: hoist.v1.CreatePromotionResponse.promotion:type_name -> hoist.v1.Promotion
+	28, // 21: hoist.v1.CreatePromotionResponse.receipt:type_name -> hoist.v1.Receipt
+	29, // 22: hoist.v1.GetPromotionRequest.read:type_name -> hoist.v1.ReadOptions
+	0,  // 23: hoist.v1.GetPromotionResponse.promotion:type_name -> hoist.v1.Promotion
+	30, // 24: hoist.v1.GetPromotionResponse.position:type_name -> hoist.v1.Position
+	29, // 25: hoist.v1.ListPromotionsRequest.read:type_name -> hoist.v1.ReadOptions
+	0,  // 26: hoist.v1.ListPromotionsResponse.promotions:type_name -> hoist.v1.Promotion
+	30, // 27: hoist.v1.ListPromotionsResponse.position:type_name -> hoist.v1.Position
+	17, // 28: hoist.v1.MovePromotionRequest.scheduled_at:type_name -> google.protobuf.Timestamp
+	27, // 29: hoist.v1.MovePromotionRequest.write:type_name -> hoist.v1.WriteOptions
+	0,  // 30: hoist.v1.MovePromotionResponse.promotion:type_name -> hoist.v1.Promotion
+	28, // 31: hoist.v1.MovePromotionResponse.receipt:type_name -> hoist.v1.Receipt
+	29, // 32: hoist.v1.ComparePromotionRequest.read:type_name -> hoist.v1.ReadOptions
+	15, // 33: hoist.v1.ComparePromotionResponse.items:type_name -> hoist.v1.ChangedItem
+	30, // 34: hoist.v1.ComparePromotionResponse.position:type_name -> hoist.v1.Position
+	29, // 35: hoist.v1.DriftPromotionRequest.read:type_name -> hoist.v1.ReadOptions
+	15, // 36: hoist.v1.DriftPromotionResponse.items:type_name -> hoist.v1.ChangedItem
+	30, // 37: hoist.v1.DriftPromotionResponse.position:type_name -> hoist.v1.Position
+	3,  // 38: hoist.v1.PromotionService.Create:input_type -> hoist.v1.CreatePromotionRequest
+	5,  // 39: hoist.v1.PromotionService.Get:input_type -> hoist.v1.GetPromotionRequest
+	7,  // 40: hoist.v1.PromotionService.List:input_type -> hoist.v1.ListPromotionsRequest
+	9,  // 41: hoist.v1.PromotionService.Move:input_type -> hoist.v1.MovePromotionRequest
+	11, // 42: hoist.v1.PromotionService.Compare:input_type -> hoist.v1.ComparePromotionRequest
+	13, // 43: hoist.v1.PromotionService.Drift:input_type -> hoist.v1.DriftPromotionRequest
+	4,  // 44: hoist.v1.PromotionService.Create:output_type -> hoist.v1.CreatePromotionResponse
+	6,  // 45: hoist.v1.PromotionService.Get:output_type -> hoist.v1.GetPromotionResponse
+	8,  // 46: hoist.v1.PromotionService.List:output_type -> hoist.v1.ListPromotionsResponse
+	10, // 47: hoist.v1.PromotionService.Move:output_type -> hoist.v1.MovePromotionResponse
+	12, // 48: hoist.v1.PromotionService.Compare:output_type -> hoist.v1.ComparePromotionResponse
+	14, // 49: hoist.v1.PromotionService.Drift:output_type -> hoist.v1.DriftPromotionResponse
+	44, // [44:50] is the sub-list for method output_type
+	38, // [38:44] is the sub-list for method input_type
+	38, // [38:38] is the sub-list for extension type_name
+	38, // [38:38] is the sub-list for extension extendee
+	0,  // [0:38] is the sub-list for field type_name
 }
 
 func init() { file_hoist_v1_promotion_proto_init() }

@@ -111,6 +111,9 @@ type Rollout struct {
 	RemainingWeight float64 `protobuf:"fixed64,48,opt,name=remaining_weight,json=remainingWeight,proto3" json:"remaining_weight,omitempty"`
 	// For a live rollout: the index of the step that a promote enters, or the number of steps if it completes the rollout.
 	StepAfterPromote int32 `protobuf:"varint,49,opt,name=step_after_promote,json=stepAfterPromote,proto3" json:"step_after_promote,omitempty"`
+	// For a rollout that was aborted or rolled back: the ID of a later rollout of the same default or rule that is live or has completed.
+	// That one has taken its place, so there is nothing to retry. Omitted from lists.
+	ReplacedBy string `protobuf:"bytes,50,opt,name=replaced_by,json=replacedBy,proto3" json:"replaced_by,omitempty"`
 	// Set while a stop holds the rollout. Its phase is then paused.
 	Hold          *Hold `protobuf:"bytes,130,opt,name=hold,proto3" json:"hold,omitempty"`
 	unknownFields protoimpl.UnknownFields
@@ -488,6 +491,13 @@ func (x *Rollout) GetStepAfterPromote() int32 {
 		return x.StepAfterPromote
 	}
 	return 0
+}
+
+func (x *Rollout) GetReplacedBy() string {
+	if x != nil {
+		return x.ReplacedBy
+	}
+	return ""
 }
 
 func (x *Rollout) GetHold() *Hold {
@@ -4067,7 +4077,7 @@ var File_hoist_v1_rollout_proto protoreflect.FileDescriptor
 
 const file_hoist_v1_rollout_proto_rawDesc = "" +
 	"\n" +
-	"\x16hoist/v1/rollout.proto\x12\bhoist.v1\x1a\x1cgoogle/protobuf/struct.proto\x1a\x1fgoogle/protobuf/timestamp.proto\x1a\x14hoist/v1/audit.proto\x1a\x15hoist/v1/common.proto\"\x86\x0e\n" +
+	"\x16hoist/v1/rollout.proto\x12\bhoist.v1\x1a\x1cgoogle/protobuf/struct.proto\x1a\x1fgoogle/protobuf/timestamp.proto\x1a\x14hoist/v1/audit.proto\x1a\x15hoist/v1/common.proto\"\xa7\x0e\n" +
 	"\aRollout\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12\x12\n" +
 	"\x04name\x18\x02 \x01(\tR\x04name\x12 \n" +
@@ -4121,7 +4131,9 @@ const file_hoist_v1_rollout_proto_rawDesc = "" +
 	"\fkill_command\x18. \x01(\tR\vkillCommand\x12!\n" +
 	"\fedit_command\x18/ \x01(\tR\veditCommand\x12)\n" +
 	"\x10remaining_weight\x180 \x01(\x01R\x0fremainingWeight\x12,\n" +
-	"\x12step_after_promote\x181 \x01(\x05R\x10stepAfterPromote\x12#\n" +
+	"\x12step_after_promote\x181 \x01(\x05R\x10stepAfterPromote\x12\x1f\n" +
+	"\vreplaced_by\x182 \x01(\tR\n" +
+	"replacedBy\x12#\n" +
 	"\x04hold\x18\x82\x01 \x01(\v2\x0e.hoist.v1.HoldR\x04hold\"\x84\x01\n" +
 	"\vRolloutGate\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x12\n" +

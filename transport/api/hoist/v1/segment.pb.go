@@ -493,7 +493,9 @@ type ListSegmentsRequest struct {
 	PageSize  int32  `protobuf:"varint,3,opt,name=page_size,json=pageSize,proto3" json:"page_size,omitempty"`
 	PageToken string `protobuf:"bytes,4,opt,name=page_token,json=pageToken,proto3" json:"page_token,omitempty"`
 	// Only segments that include or exclude this key, or that list it in a clause with the operator `in`.
-	Mentions      string       `protobuf:"bytes,5,opt,name=mentions,proto3" json:"mentions,omitempty"`
+	Mentions string `protobuf:"bytes,5,opt,name=mentions,proto3" json:"mentions,omitempty"`
+	// With mentions: the key may be listed in any case.
+	IgnoreCase    bool         `protobuf:"varint,6,opt,name=ignore_case,json=ignoreCase,proto3" json:"ignore_case,omitempty"`
 	Read          *ReadOptions `protobuf:"bytes,15,opt,name=read,proto3" json:"read,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -562,6 +564,13 @@ func (x *ListSegmentsRequest) GetMentions() string {
 		return x.Mentions
 	}
 	return ""
+}
+
+func (x *ListSegmentsRequest) GetIgnoreCase() bool {
+	if x != nil {
+		return x.IgnoreCase
+	}
+	return false
 }
 
 func (x *ListSegmentsRequest) GetRead() *ReadOptions {
@@ -1020,14 +1029,16 @@ const file_hoist_v1_segment_proto_rawDesc = "" +
 	"\x03add\x18\x03 \x03(\tR\x03add\x12\x16\n" +
 	"\x06remove\x18\x04 \x03(\tR\x06remove\x12\x14\n" +
 	"\x05until\x18\x05 \x01(\tR\x05until\x12,\n" +
-	"\x05write\x18\x0f \x01(\v2\x16.hoist.v1.WriteOptionsR\x05write\"\xd0\x01\n" +
+	"\x05write\x18\x0f \x01(\v2\x16.hoist.v1.WriteOptionsR\x05write\"\xf1\x01\n" +
 	"\x13ListSegmentsRequest\x12 \n" +
 	"\venvironment\x18\x01 \x01(\tR\venvironment\x12\x14\n" +
 	"\x05query\x18\x02 \x01(\tR\x05query\x12\x1b\n" +
 	"\tpage_size\x18\x03 \x01(\x05R\bpageSize\x12\x1d\n" +
 	"\n" +
 	"page_token\x18\x04 \x01(\tR\tpageToken\x12\x1a\n" +
-	"\bmentions\x18\x05 \x01(\tR\bmentions\x12)\n" +
+	"\bmentions\x18\x05 \x01(\tR\bmentions\x12\x1f\n" +
+	"\vignore_case\x18\x06 \x01(\bR\n" +
+	"ignoreCase\x12)\n" +
 	"\x04read\x18\x0f \x01(\v2\x15.hoist.v1.ReadOptionsR\x04read\"\xa4\x01\n" +
 	"\x14ListSegmentsResponse\x124\n" +
 	"\bsegments\x18\x01 \x03(\v2\x18.hoist.v1.SegmentSummaryR\bsegments\x12&\n" +

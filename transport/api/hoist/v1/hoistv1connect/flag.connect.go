@@ -47,6 +47,8 @@ const (
 	FlagServiceSetArchivedProcedure = "/hoist.v1.FlagService/SetArchived"
 	// FlagServiceEditTagsProcedure is the fully-qualified name of the FlagService's EditTags RPC.
 	FlagServiceEditTagsProcedure = "/hoist.v1.FlagService/EditTags"
+	// FlagServiceSetOwnerProcedure is the fully-qualified name of the FlagService's SetOwner RPC.
+	FlagServiceSetOwnerProcedure = "/hoist.v1.FlagService/SetOwner"
 	// FlagServiceKillProcedure is the fully-qualified name of the FlagService's Kill RPC.
 	FlagServiceKillProcedure = "/hoist.v1.FlagService/Kill"
 	// FlagServiceUnkillProcedure is the fully-qualified name of the FlagService's Unkill RPC.
@@ -74,6 +76,8 @@ type FlagServiceClient interface {
 	SetArchived(context.Context, *v1.SetArchivedRequest) (*v1.FlagReceipt, error)
 	// EditTags adds tags to and removes tags from several flags atomically.
 	EditTags(context.Context, *v1.EditTagsRequest) (*v1.FlagReceipt, error)
+	// SetOwner gives several flags one owner atomically.
+	SetOwner(context.Context, *v1.SetOwnerRequest) (*v1.FlagReceipt, error)
 	// Kill immediately serves the off variant to all users, overriding any rollout or schedule. It
 	// does not change the definition.
 	Kill(context.Context, *v1.KillRequest) (*v1.FlagReceipt, error)
@@ -140,6 +144,12 @@ func NewFlagServiceClient(httpClient connect.HTTPClient, baseURL string, opts ..
 			connect.WithSchema(flagServiceMethods.ByName("EditTags")),
 			connect.WithClientOptions(opts...),
 		),
+		setOwner: connect.NewClient[v1.SetOwnerRequest, v1.FlagReceipt](
+			httpClient,
+			baseURL+FlagServiceSetOwnerProcedure,
+			connect.WithSchema(flagServiceMethods.ByName("SetOwner")),
+			connect.WithClientOptions(opts...),
+		),
 		kill: connect.NewClient[v1.KillRequest, v1.FlagReceipt](
 			httpClient,
 			baseURL+FlagServiceKillProcedure,
@@ -188,6 +198,7 @@ type flagServiceClient struct {
 	setEnabled  *connect.Client[v1.SetEnabledRequest, v1.FlagReceipt]
 	setArchived *connect.Client[v1.SetArchivedRequest, v1.FlagReceipt]
 	editTags    *connect.Client[v1.EditTagsRequest, v1.FlagReceipt]
+	setOwner    *connect.Client[v1.SetOwnerRequest, v1.FlagReceipt]
 	kill        *connect.Client[v1.KillRequest, v1.FlagReceipt]
 	unkill      *connect.Client[v1.UnkillRequest, v1.FlagReceipt]
 	delete      *connect.Client[v1.DeleteFlagRequest, v1.FlagReceipt]
@@ -253,6 +264,15 @@ func (c *flagServiceClient) SetArchived(ctx context.Context, req *v1.SetArchived
 // EditTags calls hoist.v1.FlagService.EditTags.
 func (c *flagServiceClient) EditTags(ctx context.Context, req *v1.EditTagsRequest) (*v1.FlagReceipt, error) {
 	response, err := c.editTags.CallUnary(ctx, connect.NewRequest(req))
+	if response != nil {
+		return response.Msg, err
+	}
+	return nil, err
+}
+
+// SetOwner calls hoist.v1.FlagService.SetOwner.
+func (c *flagServiceClient) SetOwner(ctx context.Context, req *v1.SetOwnerRequest) (*v1.FlagReceipt, error) {
+	response, err := c.setOwner.CallUnary(ctx, connect.NewRequest(req))
 	if response != nil {
 		return response.Msg, err
 	}
@@ -326,6 +346,8 @@ type FlagServiceHandler interface {
 	SetArchived(context.Context, *v1.SetArchivedRequest) (*v1.FlagReceipt, error)
 	// EditTags adds tags to and removes tags from several flags atomically.
 	EditTags(context.Context, *v1.EditTagsRequest) (*v1.FlagReceipt, error)
+	// SetOwner gives several flags one owner atomically.
+	SetOwner(context.Context, *v1.SetOwnerRequest) (*v1.FlagReceipt, error)
 	// Kill immediately serves the off variant to all users, overriding any rollout or schedule. It
 	// does not change the definition.
 	Kill(context.Context, *v1.KillRequest) (*v1.FlagReceipt, error)
@@ -388,6 +410,12 @@ func NewFlagServiceHandler(svc FlagServiceHandler, opts ...connect.HandlerOption
 		connect.WithSchema(flagServiceMethods.ByName("EditTags")),
 		connect.WithHandlerOptions(opts...),
 	)
+	flagServiceSetOwnerHandler := connect.NewUnaryHandlerSimple(
+		FlagServiceSetOwnerProcedure,
+		svc.SetOwner,
+		connect.WithSchema(flagServiceMethods.ByName("SetOwner")),
+		connect.WithHandlerOptions(opts...),
+	)
 	flagServiceKillHandler := connect.NewUnaryHandlerSimple(
 		FlagServiceKillProcedure,
 		svc.Kill,
@@ -440,6 +468,8 @@ func NewFlagServiceHandler(svc FlagServiceHandler, opts ...connect.HandlerOption
 			flagServiceSetArchivedHandler.ServeHTTP(w, r)
 		case FlagServiceEditTagsProcedure:
 			flagServiceEditTagsHandler.ServeHTTP(w, r)
+		case FlagServiceSetOwnerProcedure:
+			flagServiceSetOwnerHandler.ServeHTTP(w, r)
 		case FlagServiceKillProcedure:
 			flagServiceKillHandler.ServeHTTP(w, r)
 		case FlagServiceUnkillProcedure:
@@ -487,6 +517,10 @@ func (UnimplementedFlagServiceHandler) SetArchived(context.Context, *v1.SetArchi
 
 func (UnimplementedFlagServiceHandler) EditTags(context.Context, *v1.EditTagsRequest) (*v1.FlagReceipt, error) {
 	return nil, connect.NewError(connect.CodeUnimplemented, errors.New("hoist.v1.FlagService.EditTags is not implemented"))
+}
+
+func (UnimplementedFlagServiceHandler) SetOwner(context.Context, *v1.SetOwnerRequest) (*v1.FlagReceipt, error) {
+	return nil, connect.NewError(connect.CodeUnimplemented, errors.New("hoist.v1.FlagService.SetOwner is not implemented"))
 }
 
 func (UnimplementedFlagServiceHandler) Kill(context.Context, *v1.KillRequest) (*v1.FlagReceipt, error) {

@@ -563,6 +563,10 @@ func commandMatrix() map[string]commandRow {
 			audit:   "token.bootstrap", webhook: "token.created",
 		},
 		"token.create": {prepare: after(token), audit: "token.create", webhook: "token.created"},
+		"token.recover": {
+			prepare: after(fsm.CreateToken{ID: token.ID, Digest: token.Digest, Grant: token.Grant, Recovery: true}),
+			audit:   "token.recover", webhook: "token.recovered",
+		},
 		"member.offboard": {
 			prepare: after(fsm.CreateToken{
 				ID: token.ID, Digest: token.Digest, Grant: model.Grant{Tenant: tenant, Kind: model.TokenBreakGlass, Owner: "bob"},

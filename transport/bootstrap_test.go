@@ -31,12 +31,14 @@ func TestBootstrap_NeedsTheCurrentSecretEvenOnLoopback(t *testing.T) {
 		require.Contains(t, apitest.Post(t, url, body).Body, message)
 		require.Equal(t, before, n.Store.State().Index(), "a rejected call writes nothing")
 	}
+	path, err := secret.Publish()
+	require.NoError(t, err)
 	read := func() string {
-		text, err := bootstrap.Read(secret.Path())
+		text, err := bootstrap.Read(path)
 		require.NoError(t, err)
 		return text
 	}
-	info, err := os.Stat(secret.Path())
+	info, err := os.Stat(path)
 	require.NoError(t, err)
 	require.Equal(t, os.FileMode(0o600), info.Mode())
 	_, err = bootstrap.Read(os.Args[0])

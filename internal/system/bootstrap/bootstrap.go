@@ -5,6 +5,7 @@ package bootstrap
 import (
 	"crypto/rand"
 	"crypto/subtle"
+	"errors"
 	"fmt"
 	"log/slog"
 	"os"
@@ -26,8 +27,9 @@ type Secret struct {
 	path   string // empty without a data directory
 	logger *slog.Logger
 
-	mu    sync.Mutex
-	value string
+	mu        sync.Mutex
+	value     string
+	isWritten bool // the file has the value
 }
 
 // New generates a secret, and writes it into dataDir unless that is empty. The caller must hold the lock of that directory.
@@ -48,14 +50,36 @@ func New(dataDir string, logger *slog.Logger) (*Secret, error) {
 func (s *Secret) Renew() {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.value = rand.Text()
-	if s.path == "" {
-		return
-	}
-	if err := atomicfile.Write(s.path, []byte(s.value+"\n"), atomicfile.Options{}); err != nil {
+	s.value, s.isWritten = rand.Text(), false
+	if err := s.write(); err != nil {
 		s.logger.Error("hoist token bootstrap and hoist token recover do not work on this server", "error", err,
-			"fix", "remove the cause and restart, or use another server")
+			"fix", "remove the cause, or use another server; no restart is needed")
 	}
+}
+
+// write stores the value unless the file has it. The caller must hold mu.
+func (s *Secret) write() error {
+	if s.path == "" || s.isWritten {
+		return nil
+	}
+	data := []byte(s.value + "\n")
+	err := atomicfile.Write(s.path, data, atomicfile.Options{})
+	// A full disk has no space for a second file, but all secrets have the same length.
+	if err != nil && overwrite(s.path, data) != nil {
+		return err
+	}
+	s.isWritten = true
+	return nil
+}
+
+// overwrite replaces the content of an existing file without releasing its disk space.
+func overwrite(path string, data []byte) error {
+	file, err := os.OpenFile(path, os.O_WRONLY, 0)
+	if err != nil {
+		return err
+	}
+	_, err = file.Write(data)
+	return errors.Join(err, file.Truncate(int64(len(data))), file.Close())
 }
 
 // Value returns the secret, for a caller in the server's own process.
@@ -65,12 +89,14 @@ func (s *Secret) Value() string {
 	return s.value
 }
 
-// Path returns the absolute path of the file, or "" if there is none.
-func (s *Secret) Path() string {
+// Publish returns the absolute path of the file, or "" if there is none. If writing the file has failed, it tries again first.
+func (s *Secret) Publish() (path string, err error) {
 	if s == nil {
-		return ""
+		return "", nil
 	}
-	return s.path
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.path, s.write()
 }
 
 // Matches reports whether text is the current secret.

@@ -26,7 +26,7 @@ const maxListedKeys = 10
 var settingVerbs = []string{
 	"environment.policy", "environment.budget", "environment.order", "flag.freeze", "flag.unfreeze", "metric.put",
 	"notification.create", "notification.update", "notification.delete", "route.put", "route.delete", "template.put", "template.delete",
-	"token.bootstrap", "token.create", "token.revoke", "workload.configure",
+	"token.bootstrap", "token.create", "token.recover", "token.revoke", "workload.configure",
 }
 
 // changesOf returns what an event changed. The result is empty if its verb is the whole answer.

@@ -6,6 +6,7 @@ import (
 
 	"github.com/hoistflags/hoist/fsm"
 	"github.com/hoistflags/hoist/fsm/model"
+	"github.com/hoistflags/hoist/fsm/replay/stateversion"
 	"github.com/hoistflags/hoist/internal/system/bootstrap"
 	hoistv1 "github.com/hoistflags/hoist/transport/api/hoist/v1"
 )
@@ -25,13 +26,18 @@ func (tokens Tokens) Bootstrap(
 	case state.Bootstrapped() && !r.GetRecover(): // the call will fail; a dry run keeps unauthenticated callers out of the log
 		req.Options = &hoistv1.WriteOptions{RequestId: req.Options.GetRequestId(), DryRun: true}
 	case !hasSecret && !tokens.auth.NoAuth:
-		return nil, wrongSecretError(secret.Path())
+		return nil, wrongSecretError(secret)
 	}
 	owner := cmp.Or(r.GetOwner(), "admin")
 	var c fsm.Command = fsm.BootstrapToken{ID: id, Digest: digest, Owner: owner}
 	if r.GetRecover() {
-		c = fsm.CreateToken{ID: id, Digest: digest, Grant: model.Grant{
-			Tenant: fsm.DefaultTenant, Kind: model.TokenAdmin, Name: "recovery", Everywhere: true, Role: model.RoleAdmin, Owner: owner,
+		c = fsm.CreateToken{ID: id, Digest: digest, Recovery: hasRecoveryVerb(state), Grant: model.Grant{
+			Tenant:     fsm.DefaultTenant,
+			Kind:       model.TokenAdmin,
+			Name:       fsm.RecoveryTokenName,
+			Everywhere: true,
+			Role:       model.RoleAdmin,
+			Owner:      owner,
 		}}
 	}
 	out, err := tokens.issueToken(ctx, req, text, fixedCommand(c))
@@ -41,10 +47,18 @@ func (tokens Tokens) Bootstrap(
 	return out, err
 }
 
-func wrongSecretError(path string) error {
+// hasRecoveryVerb reports whether all servers can record a recovery as such.
+func hasRecoveryVerb(state *fsm.State) bool {
+	return state.ClusterVersion() >= stateversion.TokenRecovery
+}
+
+func wrongSecretError(secret *bootstrap.Secret) error {
 	e := &model.Error{Kind: model.KindDenied, Op: fsm.BootstrapToken{}.Verb(), Target: "the cluster",
 		Detail: "this server has no data directory, so only the process that started it can create such a token"}
-	if path != "" {
+	switch path, err := secret.Publish(); {
+	case err != nil:
+		e.Detail = "this server cannot write its secret: " + err.Error() + "; remove the cause, or use another server"
+	case path != "":
 		e.Code, e.Object = bootstrap.ErrorCode, model.Target{Object: bootstrap.ObjectKind, Key: path}
 		e.Detail = "the request lacks the current secret from " + path + "; run the command on the machine of the server that it calls"
 	}

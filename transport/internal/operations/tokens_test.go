@@ -2,6 +2,7 @@ package operations_test
 
 import (
 	"bytes"
+	"log/slog"
 	"net/http"
 	"testing"
 	"time"
@@ -10,6 +11,8 @@ import (
 
 	"github.com/hoistflags/hoist/fsm"
 	"github.com/hoistflags/hoist/fsm/model"
+	"github.com/hoistflags/hoist/internal/admission/priority"
+	"github.com/hoistflags/hoist/internal/system/bootstrap"
 	hoistv1 "github.com/hoistflags/hoist/transport/api/hoist/v1"
 	"github.com/hoistflags/hoist/transport/auth"
 	"github.com/hoistflags/hoist/transport/internal/problem"
@@ -77,6 +80,25 @@ func TestTokenBootstrap_SecondCallDoesNotReachLog(t *testing.T) {
 	_, err := f.Tokens.Bootstrap(t.Context(), f.request(caller), &hoistv1.BootstrapTokenRequest{}, nil)
 	require.ErrorContains(t, err, "token.bootstrap")
 	require.Empty(t, f.node.proposals)
+}
+
+func TestTokenRecover_HasItsOwnVerbAndPassesAFullDisk(t *testing.T) {
+	t.Parallel()
+	f := newFixture(t)
+	secret, err := bootstrap.New(t.TempDir(), slog.New(slog.DiscardHandler))
+	require.NoError(t, err)
+	caller := auth.Caller{Tenant: dev.Tenant, Actor: model.Actor{Kind: model.ActorAnonymous}}
+	_, err = f.Tokens.Bootstrap(
+		t.Context(),
+		f.request(caller),
+		&hoistv1.BootstrapTokenRequest{Recover: true, Secret: secret.Value()},
+		secret,
+	)
+	require.NoError(t, err)
+	command, err := fsm.DecodeCommand(f.node.proposals[0].Command)
+	require.NoError(t, err)
+	require.Equal(t, "token.recover", command.Verb())
+	require.Equal(t, priority.Urgent, priority.Of(nil, command))
 }
 
 func TestTokenCreate_WarnsOfScopeThatMatchesNothingInItsEnvironments(t *testing.T) {

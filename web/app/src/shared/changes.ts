@@ -111,6 +111,7 @@ const verbs: Record<string, string> = {
   "token.revoke": "Token revoked",
   "member.offboard": "User offboarded",
   "token.bootstrap": "Bootstrap token created",
+  "token.recover": "Admin token recovered",
   "session.open": "Signed in",
   "person.sign-in": "Signed in",
   "workload.sign-in": "Signed in",

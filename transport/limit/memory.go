@@ -67,18 +67,23 @@ func (m *Memory) Budget() int64 { return m.budget }
 // Held runs a garbage collection and returns the bytes in use.
 func (m *Memory) Held() int64 { return m.held(true) }
 
-// IsFull reports whether the heap exceeded the budget at the last garbage collection. A nil Memory has no limit.
-func (m *Memory) IsFull() bool { return m != nil && m.Limited() && m.held(false) > m.budget }
+// isFull reports whether the heap exceeded the budget at the last garbage collection. A nil Memory has no limit.
+func (m *Memory) isFull() bool { return m != nil && m.Limited() && m.held(false) > m.budget }
 
 // ReserveStream reserves memory for a new stream, and reports whether the budget holds it. The caller calls release after the first
 // message, from when on the stream counts as part of the heap. Further calls of release have no effect. A nil Memory has no limit.
 func (m *Memory) ReserveStream(bytes int64) (release func(), ok bool) {
+	return m.reserveStream(bytes, 0)
+}
+
+// reserveStream is ReserveStream for a stream that must leave a percentage of the budget free.
+func (m *Memory) reserveStream(bytes, freePercent int64) (release func(), ok bool) {
 	if m == nil || !m.Limited() {
 		return func() {}, true
 	}
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	available := m.budget - m.claimed - m.opening - bytes
+	available := m.budget - m.budget*freePercent/100 - m.claimed - m.opening - bytes
 	held := m.held(false)
 	if held > available && time.Since(m.recountedAt) >= recountEvery { // streams may have ended since the last collection
 		held, m.recountedAt = m.held(true), time.Now()

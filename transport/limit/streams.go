@@ -61,16 +61,18 @@ const (
 	minStreams = 256
 	// attachedBytes is the memory of a stream that keeps the goroutines and buffers of its request.
 	attachedBytes = 64 << 10
+	// detachedPercent is the part of the memory budget that such streams leave to detached ones.
+	detachedPercent = 15
 )
 
 // AdmitLoading admits an open stream that begins with a snapshot, or rejects it with OVERLOADED. The caller must call loaded when the
-// snapshot has been sent. A detached stream, as of an SDK, needs so little that it is rejected only if the heap is full. Slow readers of
-// other kinds therefore cannot keep an SDK from starting.
+// snapshot has been sent. A detached stream, as of an SDK, needs so little that it is rejected only if the heap is full. Subscribers of
+// other kinds are rejected earlier, so that they cannot keep an SDK from starting.
 func (s *Streams) AdmitLoading(memory *Memory, isDetached bool) (loaded func(), err error) {
-	if s.open.Load() <= minStreams || isDetached && !memory.IsFull() {
+	if s.open.Load() <= minStreams || isDetached && !memory.isFull() {
 		return func() {}, nil
 	}
-	if loaded, ok := memory.ReserveStream(attachedBytes); ok {
+	if loaded, ok := memory.reserveStream(attachedBytes, detachedPercent); ok {
 		return loaded, nil
 	}
 	return nil, &model.Error{Kind: model.KindOverloaded, Op: "open stream", Target: "follow",

@@ -1,7 +1,5 @@
 package limit
 
-import "github.com/hoistflags/hoist/transport/metrics"
-
 import (
 	"sync"
 	"sync/atomic"
@@ -13,6 +11,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/hoistflags/hoist/transport/client"
+	"github.com/hoistflags/hoist/transport/metrics"
 )
 
 // Five thousand subscribers fail over to one server at the same time. It admits them at its rate limit, and with the client's backoff all
@@ -46,4 +45,31 @@ func TestStreams_RateLimitsReconnectStorm(t *testing.T) {
 		require.Positive(t, rejected.Load())
 		require.EqualValues(t, crowd, a.open.Load())
 	})
+}
+
+func TestStreams_AdmitSnapshotsWhileThereIsMemory(t *testing.T) {
+	const budget = 100 << 20
+	for _, c := range []struct {
+		name               string
+		open, heldPercent  int64
+		detached, attached bool
+	}{
+		{"free memory", 5000, 50, true, true},
+		{"only the part for SDKs is free", 5000, 90, true, false},
+		{"full", 5000, 101, false, false},
+		{"full without many streams", minStreams, 101, true, true},
+	} {
+		memory := &Memory{budget: budget, held: func(bool) int64 { return budget / 100 * c.heldPercent }}
+		streams := &Streams{}
+		streams.open.Store(c.open)
+		for isDetached, isAdmitted := range map[bool]bool{true: c.detached, false: c.attached} {
+			if loaded, err := streams.AdmitLoading(memory, isDetached); isAdmitted {
+				require.NoError(t, err, c.name)
+				loaded()
+			} else {
+				require.ErrorContains(t, err, "raise its memory limit", c.name)
+			}
+		}
+		require.Zero(t, memory.opening)
+	}
 }

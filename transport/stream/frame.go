@@ -37,7 +37,8 @@ func (f *Frame) Revision() uint64 { return f.to }
 func (f *Frame) JSONEnvelope() ([]byte, error) {
 	f.once.Do(func() {
 		var m hoistv1.FollowResponse
-		if f.err = proto.Unmarshal(f.envelope[envelopeHead:], &m); f.err == nil {
+		f.err = proto.Unmarshal(f.envelope[envelopeHead:], &m)
+		if f.err == nil {
 			f.json, f.err = protojson.MarshalOptions{}.MarshalAppend(make([]byte, envelopeHead), &m)
 		}
 		if f.err == nil {

@@ -55,6 +55,14 @@ func (b *benchmark) measureBusyLoops() (rows []row, err error) {
 		if err != nil {
 			return err
 		}
+		var streams [2]streamCounter
+		for i, c := range clusters {
+			subscribers, err := c.openCountedSubscribers(&streams[i])
+			defer closeAll(subscribers)
+			if err != nil {
+				return err
+			}
+		}
 		var results [2]killResults
 		err = withBusyLoops(b.loops, func() {
 			var both sync.WaitGroup
@@ -70,11 +78,16 @@ func (b *benchmark) measureBusyLoops() (rows []row, err error) {
 		where := fmt.Sprintf(" in %.0f s beside %d busy loops", b.duration.Seconds(), b.loops)
 		elections := row{what: "elections" + where, limit: "0", met: after[0] == before[0]}
 		kills := row{what: "failed kills and unkills" + where, limit: "0", met: results[0].failed == 0}
+		reconnects := row{
+			what:  fmt.Sprintf("further streams that %d SDKs opened%s", busySubscribers, where),
+			limit: "one for each SDK more than the baseline", met: streams[0].Load() <= streams[1].Load()+busySubscribers,
+		}
 		for i, r := range results {
+			reconnects.figures[i] = fmt.Sprint(streams[i].Load() - busySubscribers)
 			elections.figures[i] = fmt.Sprint(after[i] - before[i])
 			kills.figures[i] = fmt.Sprintf("%d of %d; slowest %.1f s", r.failed, r.sent, r.slowest.Seconds())
 		}
-		rows = []row{elections, kills}
+		rows = []row{elections, kills, reconnects}
 		return nil
 	})
 	return rows, err

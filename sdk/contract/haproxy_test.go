@@ -114,7 +114,8 @@ func startLoadBalancer(t *testing.T, config, mode string, servers []string) *hap
 
 // The faults of a server.
 const (
-	cutOff     = "cut off"
+	cutOff     = "cut off"          // its connections to the other servers are refused
+	dropping   = "dropping packets" // those connections deliver nothing
 	frozen     = "frozen"
 	crashed    = "crashed"
 	terminated = "terminated"
@@ -133,11 +134,22 @@ type balancedCluster struct {
 // startBalancedCluster returns a cluster whose load balancers reach only node-1 until openGates is called, so that every subscriber starts
 // on the server that will fail.
 func startBalancedCluster(t *testing.T, config string, serverOptions ...string) *balancedCluster {
+	c := startRelayedCluster(t, "", serverOptions...)
+	for _, mode := range haproxyModes {
+		c.balancers[mode] = startLoadBalancer(t, config, mode, append([]string{c.servers[0].addresses[0]}, c.gates...))
+	}
+	c.waitForState("DOWN", "node-2", "node-3")
+	c.waitForState("UP", "node-1")
+	return c
+}
+
+// startRelayedCluster returns a cluster without load balancers. caFile is empty, unless the options turn on TLS.
+func startRelayedCluster(t *testing.T, caFile string, serverOptions ...string) *balancedCluster {
 	c := &balancedCluster{t: t, gates: freeAddresses(t, 2), balancers: map[string]*haproxy{}}
 	var peers, gossip, via []string
 	relays := freeAddresses(t, 3)
 	for _, relay := range relays {
-		s := &server{dir: t.TempDir(), addresses: freeAddresses(t, 3)}
+		s := &server{dir: t.TempDir(), addresses: freeAddresses(t, 3), caFile: caFile}
 		c.servers = append(c.servers, s)
 		peers, gossip, via = append(peers, s.addresses[1]), append(gossip, s.addresses[2]), append(via, s.addresses[1]+"="+relay)
 	}
@@ -160,11 +172,6 @@ func startBalancedCluster(t *testing.T, config string, serverOptions ...string) 
 	for _, s := range c.servers {
 		s.adminToken = token
 	}
-	for _, mode := range haproxyModes {
-		c.balancers[mode] = startLoadBalancer(t, config, mode, append([]string{c.servers[0].addresses[0]}, c.gates...))
-	}
-	c.waitForState("DOWN", "node-2", "node-3")
-	c.waitForState("UP", "node-1")
 	return c
 }
 
@@ -187,6 +194,10 @@ func (c *balancedCluster) openGates(leader string) {
 func (c *balancedCluster) injectFault(fault string) {
 	if fault == cutOff {
 		c.link.kill()
+		return
+	}
+	if fault == dropping {
+		require.NoError(c.t, c.link.process.Process.Signal(syscall.SIGSTOP))
 		return
 	}
 	signal := map[string]syscall.Signal{frozen: syscall.SIGSTOP, crashed: syscall.SIGKILL, terminated: syscall.SIGTERM}[fault]

@@ -45,7 +45,7 @@ func newScenario(t *testing.T, sdk sdk, server *server) *scenario {
 	s := &scenario{T: t, sdk: sdk, server: server, environment: fmt.Sprintf("env-%d", environmentCounter.Add(1))}
 	var err error
 	s.api, err = hoistclient.OpenServices(hoistclient.ServicesConfig{
-		Address: server.url(), Token: server.adminToken, Environment: s.environment,
+		Address: server.url(), Token: server.adminToken, Environment: s.environment, TLS: hoistclient.TLSFiles{CA: server.caFile},
 	})
 	require.NoError(t, err)
 	_, err = s.api.Environments.Create(t.Context(), &hoistv1.CreateEnvironmentRequest{Key: s.environment})

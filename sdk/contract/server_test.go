@@ -20,6 +20,7 @@ type server struct {
 	dir        string
 	addresses  []string // API, Raft and gossip
 	adminToken string   // the bootstrap token
+	caFile     string   // empty: the API has no TLS
 	process    *exec.Cmd
 }
 
@@ -32,7 +33,12 @@ func startServer(t *testing.T, dir string) *server {
 	return s
 }
 
-func (s *server) url() string { return "http://" + s.addresses[0] }
+func (s *server) url() string {
+	if s.caFile != "" {
+		return "https://" + s.addresses[0]
+	}
+	return "http://" + s.addresses[0]
+}
 
 // launch runs the process with further options, and returns its log.
 func (s *server) launch(t *testing.T, options ...string) *syncBuffer {
@@ -106,7 +112,8 @@ func (s *server) runCLI(t *testing.T, args ...string) string {
 func (s *server) tryCLI(args ...string) (string, error) {
 	command := exec.Command(hoistBinary(), append(args, "--timeout", waitTimeout.String())...)
 	var stderr strings.Builder
-	command.Env, command.Stderr = []string{"HOME=" + s.dir, "HOIST_ADDR=" + s.url(), "HOIST_TOKEN=" + s.adminToken}, &stderr
+	command.Env = []string{"HOME=" + s.dir, "HOIST_ADDR=" + s.url(), "HOIST_TOKEN=" + s.adminToken, "HOIST_CA_FILE=" + s.caFile}
+	command.Stderr = &stderr
 	out, err := command.Output()
 	if err != nil {
 		return "", fmt.Errorf("hoist %s: %w: %s%s", strings.Join(args, " "), err, out, &stderr)

@@ -122,6 +122,8 @@ func TestManifestApply_KeepsDriftAndWithholdsConflicts(t *testing.T) {
 		{"ann 5, bob 30, ann 60", "60", ""},
 		{"ann 5, bob 30, ann 5", "30", "stale"},
 		{"ann 10%, bob 50%, ann 10%", "50%", "stale"},
+		{"ann 0%, bob 100%, ann 0%", "100%", "stale"},
+		{"ann 0%, bob 100%, ann 0% --yes", "0%", ""},
 		{"ann 5, bob 30, ann 5 --yes", "5", ""},
 		{"ann 5, ann 30, ann 5", "5", ""},
 		{"ann 5, set 30, ann 10 --yes", "30", "conflict"},

@@ -27,18 +27,9 @@ func invalidBackupError(format string, args ...any) error {
 
 // splitBackup checks a backup against its manifest.
 func splitBackup(file *io.SectionReader) (backupParts, error) {
-	line, err := bufio.NewReaderSize(fromStart(file), maxManifest).ReadSlice('\n')
-	if err != nil && !errors.Is(err, io.EOF) && !errors.Is(err, bufio.ErrBufferFull) {
-		return backupParts{}, fmt.Errorf("read backup: %w", err)
-	}
-	var m Manifest
-	if err != nil || json.Unmarshal(line, &m) != nil || m.Format == 0 {
-		return backupParts{}, invalidBackupError(
-			"invalid backup file: decompress or decrypt it first, or create one with `hoist cluster backup FILE`")
-	}
-	if m.Format != backupFormat {
-		return backupParts{}, invalidBackupError(
-			"unsupported backup format %d: this release reads format %d; use the release that created the backup", m.Format, backupFormat)
+	m, line, err := readManifest(bufio.NewReaderSize(fromStart(file), maxManifest))
+	if err != nil {
+		return backupParts{}, err
 	}
 	size := file.Size() - int64(len(line))
 	content := io.NewSectionReader(file, int64(len(line)), size)
@@ -55,6 +46,39 @@ func splitBackup(file *io.SectionReader) (backupParts, error) {
 	}
 	stateSize := size - m.ArchiveSize
 	return backupParts{m, io.NewSectionReader(content, 0, stateSize), io.NewSectionReader(content, stateSize, m.ArchiveSize)}, nil
+}
+
+// readManifest reads the first line of a backup. The line is valid until the next read.
+func readManifest(file *bufio.Reader) (m Manifest, line []byte, err error) {
+	line, err = file.ReadSlice('\n')
+	if err != nil && !errors.Is(err, io.EOF) && !errors.Is(err, bufio.ErrBufferFull) {
+		return m, nil, fmt.Errorf("read backup: %w", err)
+	}
+	if err != nil || json.Unmarshal(line, &m) != nil || m.Format == 0 {
+		return m, nil, invalidBackupError(
+			"invalid backup file: decompress or decrypt it first, or create one with `hoist cluster backup FILE`",
+		)
+	}
+	if m.Format != backupFormat {
+		return m, nil, invalidBackupError(
+			"unsupported backup format %d: this release reads format %d; use the release that created the backup", m.Format, backupFormat)
+	}
+	return m, line, nil
+}
+
+// ReadBackupFile returns the bytes of a backup. It checks the manifest first, so that a large file of another kind is not held in memory.
+func ReadBackupFile(from io.Reader) ([]byte, error) {
+	buffered := bufio.NewReaderSize(from, maxManifest)
+	m, line, err := readManifest(buffered)
+	if err != nil {
+		return nil, err
+	}
+	file := bytes.NewBuffer(make([]byte, 0, len(line)+int(min(max(m.Size, 0), MaxBackup))+bytes.MinRead)) // it need not grow
+	file.Write(line)
+	if _, err := file.ReadFrom(buffered); err != nil {
+		return nil, fmt.Errorf("read backup: %w", err)
+	}
+	return file.Bytes(), nil
 }
 
 // checkState returns the error for the result of loading or verifying the state.

@@ -4,12 +4,10 @@ package server
 
 import (
 	"context"
-	"encoding/hex"
 	"errors"
 	"io/fs"
 	"os"
 	"path/filepath"
-	"strings"
 
 	"github.com/prometheus/client_golang/prometheus"
 	"github.com/prometheus/client_golang/prometheus/collectors"
@@ -20,6 +18,7 @@ import (
 	"github.com/hoistflags/hoist/cmd/hoist/internal/build"
 	"github.com/hoistflags/hoist/cmd/hoist/internal/command"
 	"github.com/hoistflags/hoist/cmd/hoist/internal/failure"
+	"github.com/hoistflags/hoist/cmd/hoist/internal/input"
 	"github.com/hoistflags/hoist/internal/system/credential"
 	"github.com/hoistflags/hoist/internal/system/outbound"
 	"github.com/hoistflags/hoist/transport/signon"
@@ -229,14 +228,14 @@ func (s *settings) gossipKey() ([]byte, error) {
 }
 
 func readGossipKey(path string) ([]byte, error) {
+	const remedy = "copy the file from another server; for a new cluster only: openssl rand -hex 32 > "
 	data, err := os.ReadFile(path)
 	if err != nil {
-		return nil, failure.New("openssl rand -hex 32 > "+path, "gossip_key_file: %v", err)
+		return nil, failure.New(remedy+path, "gossip_key_file: %v", err)
 	}
-	key, err := hex.DecodeString(strings.TrimSpace(string(data)))
-	if err != nil || len(key) != 32 {
-		return nil, failure.New("openssl rand -hex 32 > "+path,
-			"invalid gossip_key_file %s: expected 64 hex digits", path)
+	key, err := input.GossipKey(data)
+	if err != nil {
+		return nil, failure.New(remedy+path, "invalid gossip_key_file %s: %v", path, err)
 	}
 	return key, nil
 }

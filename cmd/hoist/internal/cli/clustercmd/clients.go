@@ -127,13 +127,16 @@ func roundedMillis(ms int64) string {
 	return duration.Format((time.Duration(ms) * time.Millisecond).Round(time.Second))
 }
 
-// maxDoctorClients is how many clients of an environment the doctor names.
-const maxDoctorClients = 5
+const (
+	maxDoctorClients = 5 // how many clients of an environment the doctor names
+	// doctorClientsPage also has room for the placeholders of lost servers, which would otherwise count as silent clients.
+	doctorClientsPage = 100
+)
 
 // checkClients reports the clients of an environment that are rejected, lag or are silent. It returns the reasons why clients may be
 // missing from the list, which usually apply to all environments.
 func (d *diagnosis) checkClients(ctx context.Context, n *remote.Node, environment string) (gaps []string) {
-	response, err := n.Delivery.ListClients(ctx, &hoistv1.ListClientsRequest{Environment: environment, Limit: maxDoctorClients})
+	response, err := n.Delivery.ListClients(ctx, &hoistv1.ListClientsRequest{Environment: environment, Limit: doctorClientsPage})
 	if err != nil {
 		d.add(cluster.SeverityWarning, "hoist clients -e "+environment,
 			"the clients of %s were not checked: %s", environment, failure.From(err).Message)
@@ -165,6 +168,8 @@ func (d *diagnosis) assessClients(environment string, list *hoistv1.ListClientsR
 	if len(list.GetClients()) > 0 {
 		gaps = append(gaps, list.GetPartial()...)
 	}
+	rejected = rejected[:min(len(rejected), maxDoctorClients)]
+	names = names[:min(len(names), maxDoctorClients-len(rejected))]
 	switch {
 	case len(rejected) > 0:
 		d.add(cluster.SeverityProblem, command.RejectedAdvice,

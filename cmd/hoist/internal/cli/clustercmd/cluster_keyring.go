@@ -11,6 +11,7 @@ import (
 	"github.com/hoistflags/hoist/cluster"
 	"github.com/hoistflags/hoist/cmd/hoist/internal/command"
 	"github.com/hoistflags/hoist/cmd/hoist/internal/failure"
+	"github.com/hoistflags/hoist/cmd/hoist/internal/input"
 	"github.com/hoistflags/hoist/cmd/hoist/internal/output"
 	"github.com/hoistflags/hoist/cmd/hoist/internal/remote"
 	hoistv1 "github.com/hoistflags/hoist/transport/api/hoist/v1"
@@ -85,9 +86,9 @@ func keyArgument(text, action string) (string, error) {
 	if err != nil {
 		return "", failure.New("openssl rand -hex 32 > new.key", "cannot read the key: %v", err)
 	}
-	key, err := hex.DecodeString(strings.TrimSpace(string(data)))
-	if err != nil || len(key) != 32 {
-		return "", failure.New("openssl rand -hex 32 > new.key", "invalid key in %s: expected 64 hex digits", text)
+	key, err := input.GossipKey(data)
+	if err != nil {
+		return "", failure.New("another file; for a new key: openssl rand -hex 32 > new.key", "invalid key in %s: %v", text, err)
 	}
 	if action == cluster.KeyInstall {
 		return hex.EncodeToString(key), nil

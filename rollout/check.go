@@ -127,11 +127,11 @@ func Warnings(p *model.Plan) (out []string) {
 		for i := range b.Metrics {
 			if m := &b.Metrics[i]; shortest > 0 && shortest < m.InitialDelay+m.Interval {
 				out = append(out,
-					fmt.Sprintf("metric %s has its first result after %s, but a hold is %s: the hold is extended until there is evidence",
+					fmt.Sprintf("metric %s has its first result after %s, but a step waits %s: it waits longer, until there is evidence",
 						m.Name, m.InitialDelay+m.Interval, shortest))
 			}
 			if m := &b.Metrics[i]; m.Requests != nil && m.Count > 0 {
-				out = append(out, fmt.Sprintf("metric %s has a count, so its check can end before a hold does; remove count", m.Name))
+				out = append(out, fmt.Sprintf("metric %s has a count, so its check can end before a step's wait does; remove count", m.Name))
 			}
 		}
 	}
@@ -191,7 +191,7 @@ func endlessAnalysisWarnings(p *model.Plan) (out []string) {
 
 // configWarning describes when the callers that cannot be bucketed get a config's new value. Configs are often read without a context.
 func configWarning(p *model.Plan) string {
-	when := "only at the completion, after the analysis; end the plan with setWeight: 100 and a hold"
+	when := "only at the completion, after the analysis; end the plan with setWeight: 100 and a wait"
 	if slices.ContainsFunc(p.ExpandedSteps(), func(s model.Step) bool { return s.SetWeight != nil && *s.SetWeight == model.All }) {
 		when = "all at once at 100%"
 	}

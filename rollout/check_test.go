@@ -56,7 +56,7 @@ func TestWarnings_HoldShorterThanFirstResult(t *testing.T) {
 		"{hold: 1m}": nil,
 		"{hold: {}}": nil,
 		"{hold: 1h}, {hold: 59s}": {
-			"metric m has its first result after 1m0s, but a hold is 59s: the hold is extended until there is evidence",
+			"metric m has its first result after 1m0s, but a step waits 59s: it waits longer, until there is evidence",
 		},
 	} {
 		p := mustParsePlan(t, planForFWithStepsAndMetric("{setWeight: 10}, "+holds,

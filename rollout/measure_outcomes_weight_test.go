@@ -286,7 +286,7 @@ func TestGuardedRollout_DeadlineStartsAtTheFirstResult(t *testing.T) {
 			id, errors := s.startRollout(strings.ReplaceAll(plan, "10m", "1m")), map[string]float64{"off": 0.1, "on": 0.1}
 			r := s.sendUsersPerSecondWithErrorRates(id, users, errors, 12*time.Minute)
 			require.Equal(t, "Waiting until 2000-01-01T00:12:30Z at the latest for the first result of errors at this weight. "+
-				"Next: 50 % after a hold of 1 min, when the metric errors passes.", sentence.Rollout(r, sentence.Hindrances{}))
+				"Next: 50 % after a wait of 1 min, when the metric errors passes.", sentence.Rollout(r, sentence.Hindrances{}))
 			r = s.sendUsersPerSecondWithErrorRates(id, users, errors, 4*time.Minute)
 			require.Equal(t, want, r.Phase)
 			requireReplays(t, r)

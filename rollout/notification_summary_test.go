@@ -48,7 +48,7 @@ func TestNotifier_DescribesAndLinksRollouts(t *testing.T) {
 		w.setMetricProvider(constantProvider(0.01))
 		id := w.startRollout(canaryPlan)
 		w.advanceTime(2 * time.Second)
-		require.Regexp(t, `^Next: \d+ % after a hold of \d+ \w+, `, sentence.Rollout(w.rollout(id), sentence.Hindrances{}))
+		require.Regexp(t, `^Next: \d+ % after a wait of \d+ \w+, `, sentence.Rollout(w.rollout(id), sentence.Hindrances{}))
 		require.Regexp(t, `^Next: \d+ %, after the freeze\.$`, sentence.Rollout(w.rollout(id), sentence.Hindrances{Frozen: true}))
 		w.mustApply(fsm.TransitionRollout{Scope: dev, ID: id, Action: model.RolloutActionPause, Reason: "lunch"})
 		w.advanceTime(2 * time.Second)

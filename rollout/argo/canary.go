@@ -60,7 +60,7 @@ func (c *converter) steps(list field, total, startingStep int) (steps []model.St
 			raises := step.SetWeight != nil && *step.SetWeight > weight
 			if raises && raised {
 				steps = append(steps, model.Step{Hold: &model.Hold{For: shortestHold}})
-				c.note("a hold of 1s was added before %s: a plan waits between two weight increases", s.path)
+				c.note("a wait of 1s was added before %s: a plan waits between two weight increases", s.path)
 			}
 			weight, raised = *cmp.Or(step.SetWeight, &weight), raises || raised && step.SetWeight != nil
 			steps = append(steps, step)
@@ -102,7 +102,7 @@ func (c *converter) convertStep(s field, total int) (out []model.Step) {
 		hold := &model.Hold{For: c.parseDuration(given, nil)}
 		if given.text() != "" && hold.For == 0 { // a hold without a duration waits for an operator
 			hold.For = shortestHold
-			c.note("%s is %s and became a hold of 1s: two setWeight steps need a wait between them", given.path, given.text())
+			c.note("%s is %s and became a wait of 1s: two setWeight steps need a wait between them", given.path, given.text())
 		}
 		out = append(out, model.Step{Hold: hold})
 	}

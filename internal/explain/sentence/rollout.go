@@ -210,7 +210,7 @@ func describeProgress(r *model.Rollout, h Hindrances, list metrics) string {
 		}
 	}
 	if step.Hold != nil && !step.Hold.Forever() {
-		text += " after a hold of " + FormatDuration(step.Hold.For.Of())
+		text += " after a wait of " + FormatDuration(step.Hold.For.Of())
 		waits := slices.DeleteFunc(stepsBetween(r, r.Step+1, end), func(s model.Step) bool { return s.SetWeight != nil })
 		if len(waits) > 0 {
 			text += " and " + message.Counted(len(waits), "further step")

@@ -23,7 +23,7 @@ func (s TemplateStart) resolveTemplate(env *fsm.Environment, chooseChecks func()
 	t, err := env.ResolveTemplate(s.Template)
 	if err == nil && (len(s.Steps) > 0 || s.Hold != nil || s.NoAnalysis || len(s.Allow) > 0) {
 		return nil, FieldProblem("/template", "template.fixed", fmt.Sprintf(
-			"template %s sets the steps, the holds and the analysis of this rollout; omit those options, or use a plan file", t.Key))
+			"template %s sets the steps, the waits and the analysis of this rollout; omit those options, or use a plan file", t.Key))
 	}
 	return t, err
 }

@@ -147,7 +147,7 @@ func (rollouts Rollouts) addOverview(
 		}
 	}
 	_, last := weightRange(r)
-	warnIf(last < model.All, "the last weight is %s, and the completion then jumps to 100 %% without a hold or a check; "+
+	warnIf(last < model.All, "the last weight is %s, and the completion then jumps to 100 %% without a wait or a check; "+
 		"to check that too, end the steps with 100", sentence.Percent(sentence.PercentOfWeight(int(last))))
 	warnIf(len(t.counting)+len(t.other)+len(t.possible)+len(t.starting) == 0,
 		"no application has evaluated %s in %s in the last day; check the key and the environment, "+

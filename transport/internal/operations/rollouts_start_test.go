@@ -268,7 +268,7 @@ func TestRolloutStart_WarnsOfRollbackAfterFirstHold(t *testing.T) {
 	const counted = `"outcomes":{"metric":"sales"}`
 	const queried = `"failureLimit":3,"scope":"global","failureCondition":"result[0] > 1","prometheus":{"source":"main","query":"errors"}`
 	for _, c := range []struct{ hold, metric, want string }{
-		{"20s", counted, "at least 1m0s .* first hold is 20s: .*--window"}, {"5m", counted, ""},
+		{"20s", counted, "at least 1m0s .* first step waits 20s: .*--window"}, {"5m", counted, ""},
 		{"20s", queried, "at least 30s .*failureLimit"}, {"5m", queried, ""},
 	} {
 		f := newFixture(t)

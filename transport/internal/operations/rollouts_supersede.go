@@ -103,7 +103,7 @@ func (s TemplateStart) changedSteps(r *model.Rollout) (steps []model.Step, err e
 		isTimed := step.Hold != nil && !step.Hold.Forever()
 		if r.Plan().BlueGreen != nil || !isTimed && step.SetWeight == nil && len(s.Steps) > 0 {
 			return nil, FieldProblem("/steps", "plan.steps",
-				"the running plan has other steps than percentages and timed holds; to change them, give a plan file or a template")
+				"the running plan has other steps than percentages and timed waits; to change them, give a plan file or a template")
 		}
 		if isTimed {
 			step.Hold = &model.Hold{For: *cmp.Or(s.Hold, &step.Hold.For)}
@@ -112,14 +112,14 @@ func (s TemplateStart) changedSteps(r *model.Rollout) (steps []model.Step, err e
 		steps = append(steps, step)
 	}
 	if len(s.Steps) == 0 && len(holds) == 0 {
-		return nil, FieldProblem("/hold", "plan.hold", "the running plan has no timed hold; give --steps too, or a plan file")
+		return nil, FieldProblem("/hold", "plan.hold", "the running plan has no timed wait; give --steps too, or a plan file")
 	}
 	if len(s.Steps) == 0 {
 		return steps, nil
 	}
 	if s.Hold == nil {
 		if holds = slices.Compact(holds); len(holds) != 1 {
-			return nil, FieldProblem("/hold", "plan.hold", "the running plan has no single duration for its holds; give --hold too")
+			return nil, FieldProblem("/hold", "plan.hold", "the running plan has no single duration for its waits; give --hold too")
 		}
 		s.Hold = &holds[0]
 	}

@@ -135,7 +135,7 @@ test("rollout screen: one Next step leaves the weight of the split", async (t) =
   await page.getByText(/10\s% for 20\smin/).waitFor();
   assert.match(await page.getByRole("list", { name: "Planned steps" }).getByRole("listitem").first().innerText(), /20\smin/);
   await button(page, "Start now").click();
-  await page.getByText(/^Next: 25\s% after a hold of 20\smin\./).waitFor();
+  await page.getByText(/^Next: 25\s% after a wait of 20\smin\./).waitFor();
   await button(page, "Next step").click();
   await page.getByText("The rollout moves to 25 % now").waitFor();
   await button(page.getByRole("dialog"), "Next step").click();

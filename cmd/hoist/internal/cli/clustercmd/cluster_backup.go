@@ -60,7 +60,7 @@ If FILE is -, the backup goes to standard output and the messages to standard er
 // warnOfArchives warns if a backup lacks audit events or rollout history that its server had.
 func warnOfArchives(a *command.App, m cluster.Manifest) {
 	if m.ArchiveError != "" {
-		a.Notef("warning: the backup holds the whole state, but not all audit events and rollout history: %s", m.ArchiveError)
+		a.Notef("warning: the backup contains the whole state, but not all audit events and rollout history: %s", m.ArchiveError)
 	}
 }
 

@@ -105,7 +105,7 @@ func (w *approvalWait) checkApplicable() error {
 	var decision *hoistv1.ChangeEvent
 	for _, e := range w.change.GetEvents() {
 		if e.GetMove() == string(fsm.ChangeActionEdit) && e.GetRevision() > w.opened.GetRevision() {
-			return w.newError(failure.ExitConflict, "was edited "+output.ByActor(e.GetActor())+", so it may hold another plan")
+			return w.newError(failure.ExitConflict, "was edited "+output.ByActor(e.GetActor())+", so it may contain another plan")
 		}
 		if e.GetFrom() != e.GetTo() {
 			decision = e

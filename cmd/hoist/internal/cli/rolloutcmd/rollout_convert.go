@@ -31,7 +31,7 @@ func rolloutConvertCommand(a *command.App) *cobra.Command {
 		Short:       "Convert an Argo Rollout and its AnalysisTemplates to a plan",
 		Long: `Convert an Argo Rollout and its AnalysisTemplates to a plan on standard output. -f takes a file, a folder or - for standard input, and can
 be repeated. Unsupported fields are rejected with file, line and reason; --lenient leaves out pod and connection settings with a note.
---provider METRIC=FILE replaces the provider of a metric; FILE holds prometheus, web or burnRate, and other metric fields, as in a plan.
+--provider METRIC=FILE replaces the provider of a metric; FILE contains prometheus, web or burnRate, and other metric fields, as in a plan.
 --arg NAME=VALUE sets an argument that comes from a secret or from the cluster.`,
 		Example: "  hoist rollout convert -f rollout.yaml --flag new-checkout --variant on --lenient > plan.yaml",
 		Args:    command.Takes(),

@@ -54,7 +54,7 @@ func (o *templateOptions) addFlags(c *cobra.Command) {
 	f.StringVar(&o.bucketBy, "by", "", "the attribute to bucket by instead of the template's")
 	f.StringArrayVar(&o.args, "arg", nil, "another value for an argument of the template, as NAME=VALUE; repeat for more")
 	f.StringSliceVar(&o.steps, "steps", nil, "percentages of the built-in plan, ending with 100, instead of 10,25,50,100")
-	f.StringVar(&o.hold, "hold", "", "how long the built-in plan holds each percentage, instead of 5m")
+	f.StringVar(&o.hold, "hold", "", "how long the built-in plan waits at each percentage, instead of 5m")
 	f.BoolVar(&o.noAnalysis, "no-analysis", false, "let the built-in plan advance by time alone")
 	f.StringSliceVar(&o.allow, "allow", nil, "differences that the built-in plan accepts: page-errors, "+rolloutrule.AllowChoices)
 }

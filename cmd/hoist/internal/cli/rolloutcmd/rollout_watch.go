@@ -211,7 +211,7 @@ func rolloutExitError(r *hoistv1.Rollout, options string, throughPause bool) err
 func rolloutWatchCommand(a *command.App) *cobra.Command {
 	c := &cobra.Command{
 		Use:     "watch ID",
-		Short:   "Follow the steps, holds and metrics of a rollout until it ends",
+		Short:   "Follow the steps, waits and metrics of a rollout until it ends",
 		Long:    "Follow a rollout until it ends. In a terminal its steps are redrawn; otherwise it prints one line, or with -o json one object, per event.",
 		Example: "  hoist rollout watch checkout-42\n  hoist rollout watch checkout-42 -o json | jq .kind",
 		Args:    command.Takes("ID"),

@@ -44,7 +44,7 @@ plan has "analysis: none", page errors, or the strategy blueGreen. An existing t
 
 Rollouts that already run keep their plan. In a protected environment, and under the policy --rollouts templates, add --change TITLE.`,
 		Example: "  hoist template put standard -f plan.yaml --default\n  hoist template put careful --default\n" +
-			"  hoist template put standard -f plan.yaml -e production --change \"longer holds\"",
+			"  hoist template put standard -f plan.yaml -e production --change \"longer waits\"",
 	}
 	f := c.Flags()
 	f.StringVarP(&file, "file", "f", "", "plan file in YAML or JSON, or - for standard input")

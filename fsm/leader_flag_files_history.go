@@ -127,11 +127,16 @@ type attribution struct {
 
 // attribute returns the last writers of parts, newest first. It looks no further back than a version that equals the record.
 func (h itemHistory) attribute(parts []merge.Difference, record []byte) []attribution {
+	return h.attributeSince(parts, h.firstVersionAfter(record))
+}
+
+// firstVersionAfter returns the index that follows the newest version with a definition, or 0 if no version has it.
+func (h itemHistory) firstVersionAfter(definition []byte) int {
 	first := len(h.versions)
-	for first > 0 && !bytes.Equal(h.definitionAt(first-1), record) {
+	for first > 0 && !bytes.Equal(h.definitionAt(first-1), definition) {
 		first--
 	}
-	return h.attributeSince(parts, first)
+	return first
 }
 
 // attributeSince is attribute for the versions from an index on.

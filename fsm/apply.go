@@ -143,10 +143,12 @@ func (s *State) simulate(p *Proposal, c Command) (*State, Receipt, error) {
 	return &work, out.Receipt, out.Err
 }
 
-// detachForTrial is clipSharedSlices for a copy whose logs are never read. It drops their events, which the first append would copy.
+// detachForTrial is clipSharedSlices for a copy whose logs, hash and size are never read. It drops the events of the logs, which the first
+// append would copy.
 func (s *State) detachForTrial(t model.Target) {
 	s.clipSharedSlices(t)
 	s.dropLogEvents()
+	s.isTrial = true
 }
 
 func (s *State) dropLogEvents() {

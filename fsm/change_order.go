@@ -30,7 +30,7 @@ func (d *draft) precedes(c *Change, t relatedEdit) bool {
 			_, onlyKeys := t.changedKeys()
 			return !onlyKeys
 		case PutFlag:
-			return overlooksEdit(inner.Flag.WithRanges(t.before.Flag()), t.before.Flag(), t.flagDefinition())
+			return t.fields().isOverlookedBy(inner.Flag)
 		case Restore, Revert:
 			return true
 		}
@@ -38,10 +38,21 @@ func (d *draft) precedes(c *Change, t relatedEdit) bool {
 	})
 }
 
-// overlooksEdit reports whether storing a whole flag would undo a part of the edit from before to after as a side effect. A flag that
-// has no change of its own, because each field is as in before or in after, undoes that part on purpose.
-func overlooksEdit(flag, before, after *evaluator.Flag) bool {
-	own, previous, now := flagrule.Fields(flag), flagrule.Fields(before), flagrule.Fields(after)
+// editedFields is a flag before and after an edit, as [flagrule.Fields] divides it.
+type editedFields struct {
+	before        *evaluator.Flag
+	previous, now map[string]string
+}
+
+func (ie *itemEdit) editedFields() editedFields {
+	before := ie.before.Flag()
+	return editedFields{before, flagrule.Fields(before), flagrule.Fields(ie.flagDefinition())}
+}
+
+// isOverlookedBy reports whether storing a whole flag would undo a part of the edit as a side effect. A flag that has no change of its
+// own, because each field is as before or after the edit, undoes that part on purpose.
+func (f editedFields) isOverlookedBy(flag *evaluator.Flag) bool {
+	own, previous, now := flagrule.Fields(flag.WithRanges(f.before)), f.previous, f.now
 	var hasOwnChange, undoes bool
 	for _, fields := range []map[string]string{own, previous, now} {
 		for name := range fields {

@@ -33,7 +33,9 @@ type State struct {
 	notificationTable
 	restoreList
 	unfreezeAt      int64            // earliest possible expiry of a freeze, or 0; derived and not saved
+	isTrial         bool             // a private copy that is discarded, so its hash and size are not maintained; see [State.detachForTrial]
 	recentFlags     *recentFlags     // a cache; not part of the replicated state
+	forks           *sharedForks     // a cache; nil except in the result of [State.SharingForks] and its copies
 	indexOwner      *pmap.Owner      // owner of the index pages that the unpublished states of one Apply share
 	precomputeCache *precomputeCache // precomputed results for the entry being applied; nil in a published state
 }

@@ -1,8 +1,10 @@
 package merge
 
 import (
+	"bytes"
 	"cmp"
 	"fmt"
+	"maps"
 	"reflect"
 	"slices"
 	"strconv"
@@ -129,6 +131,9 @@ type layout struct {
 	values      *valueLayouts
 	isRevert    bool // see Edit.IsRevert
 	isFromFiles bool // see Edit.HasStableRuleIDs
+
+	lastRecord []byte // the cache of divideFields
+	lastParts  parts
 }
 
 func newLayout(all []*evaluator.Flag) *layout {
@@ -148,13 +153,8 @@ func newLayout(all []*evaluator.Flag) *layout {
 }
 
 func (l *layout) divide(f *evaluator.Flag) parts {
-	rest := *f
-	rest.Rules, rest.Default, rest.Until = nil, nil, nil
-	all := fieldParts(rest.Canonical())
+	all := l.divideFields(f)
 	divideEndDates(all, f.Until)
-	if !l.isRevert {
-		l.values.divide(all, f)
-	}
 	if f.Default != nil {
 		all[PathDefault] = l.servePart(*f.Default, l.base.Default, "", "the default")
 	}
@@ -177,6 +177,19 @@ func (l *layout) divide(f *evaluator.Flag) parts {
 	}
 	all[orderPath] = l.orderPart(f)
 	return all
+}
+
+// divideFields returns the parts of a flag apart from its targeting. Consecutive versions usually have the same, so it keeps the last.
+func (l *layout) divideFields(f *evaluator.Flag) parts {
+	rest := *f
+	rest.Rules, rest.Default, rest.Until = nil, nil, nil
+	if record := rest.Canonical(); !bytes.Equal(record, l.lastRecord) {
+		l.lastRecord, l.lastParts = record, fieldParts(record)
+		if !l.isRevert {
+			l.values.divide(l.lastParts, f)
+		}
+	}
+	return maps.Clone(l.lastParts)
 }
 
 func (l *layout) divideRule(all parts, r evaluator.Rule) {

@@ -26,7 +26,7 @@ type checkedState struct {
 // was not announced. It compares the effect of a request only if its inputs have changed since the last call.
 func (w *Watcher) Outdated(ctx context.Context, state *fsm.State, env *fsm.Environment, now time.Time) iter.Seq[*fsm.Change] {
 	return func(yield func(*fsm.Change) bool) {
-		earlier := w.covered
+		state, earlier := state.SharingForks(), w.covered
 		w.covered = map[string]checkedState{}
 		for _, c := range env.WatchedChanges() {
 			if w.selects != nil && !w.selects(c) {

@@ -5,6 +5,7 @@ import (
 	"maps"
 	"slices"
 	"strings"
+	"sync"
 	"time"
 
 	"github.com/hoistflags/hoist/evaluator"
@@ -39,7 +40,10 @@ type future struct {
 	writers  map[string][]int // indexes of the requests that write a node
 	users    map[string][]int // indexes of the requests that depend on a node; nil until usersOf needs them
 	proposed *fsm.Change      // the request whose own effect is described, if that begins later
-	willFail bool             // the proposed request has a conflict at its start time; the timelines apply it nevertheless
+
+	// willFail reports whether the proposed request has a conflict at its start time; the timelines apply it nevertheless. Finding out
+	// runs all earlier requests, so it is done on demand.
+	willFail func() bool
 
 	written   []string            // the nodes of the write; set by addDeferred
 	referrers map[string][]string // the cache of writtenReferrers
@@ -76,11 +80,12 @@ func newFuture(state *fsm.State, write *fsm.WriteEffect, options Options) *futur
 	}
 	if c := options.Request; c != nil && c.Open() && c.StartTime() > f.start {
 		env, _ := state.Environment(f.scope().Tenant, f.scope().Environment)
-		f.willFail = state.CertainConflict(env, c) != nil
+		f.willFail = sync.OnceValue(func() bool { return state.CertainConflict(env, options.Request) != nil })
 		if c.NotBefore == 0 { // the last approval will schedule it
 			scheduled := *c
 			scheduled.Status, scheduled.NotBefore, c = fsm.ChangeScheduled, c.StartAt, &scheduled
 		}
+		f.state = state.SharingForks() // both sides are the same until the request runs
 		f.proposed, f.present.write = c, &fsm.WriteEffect{Before: write.Before, After: write.Before}
 	}
 	f.requests = state.ScheduledChanges(f.present.write, f.proposed)

@@ -57,7 +57,7 @@ func (f *future) describeFlag(key string) flagEffect {
 	if n.isCut || n.isSampled && len(n.rows) == 0 {
 		n.gaps = append(n.gaps, partialTimeline)
 	}
-	if f.willFail && len(n.rows) > 0 {
+	if f.proposed != nil && len(n.rows) > 0 && f.willFail() {
 		n.notes = append(n.notes, failsUnlessResolved)
 	}
 	return n.flagEffect

@@ -1,6 +1,7 @@
 package operations
 
 import (
+	"cmp"
 	"time"
 
 	"github.com/hoistflags/hoist/fsm"
@@ -14,7 +15,7 @@ import (
 func (v *ChangeView) effect() *coverage.Effect {
 	if c, ok := v.Environment.Change(v.Change.ID); v.current == nil && ok && c.Shown != nil && c.Revision == v.Change.Revision &&
 		!v.receipt.GetReplayed() {
-		v.current = coverage.Of(v.State, v.Environment, v.Change, time.Now())
+		v.current = coverage.Of(v.State, v.Environment, v.Change, cmp.Or(v.listedAt, time.Now()))
 	}
 	return v.current
 }

@@ -98,6 +98,7 @@ func emptiedStepWarnings(ctx context.Context, state *fsm.State, before, after *f
 	ctx, cancel := context.WithTimeout(ctx, EffectWait)
 	defer cancel()
 	unreached := unreachedByRequest(state, after, fsm.EffectBetween(before, after), c)
+	state, now := state.SharingForks(), time.Now()
 	for _, other := range after.ScheduledChanges() {
 		if unreached[other.ID] {
 			continue
@@ -108,7 +109,7 @@ func emptiedStepWarnings(ctx context.Context, state *fsm.State, before, after *f
 				problem.New(problem.PartialData, "not all scheduled requests were checked, so some may lose their effect"),
 			)
 		}
-		planned := coverage.Of(state, after, other, time.Now())
+		planned := coverage.Of(state, after, other, now)
 		if other.Notice == "" && planned.Inputs() != state.EffectInputs(before, other) && planned.HasLostEffect() {
 			warnings = append(
 				warnings,

@@ -1,0 +1,61 @@
+package coverage_test
+
+import (
+	"fmt"
+	"math/rand/v2"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/hoistflags/hoist/fsm"
+	"github.com/hoistflags/hoist/internal/leader/coverage"
+	"github.com/hoistflags/hoist/internal/testsupport/proptest"
+)
+
+// scheduledRows returns the rows of each scheduled request in a state of the node.
+func (n *node) scheduledRows(state *fsm.State) (rows []string) {
+	for _, c := range n.env().ScheduledChanges() {
+		rows = append(rows, coverage.Of(state, n.env(), c, n.now).Rows())
+	}
+	return rows
+}
+
+func TestRows_ShareTheStepsOfARamp(t *testing.T) {
+	const steps = 8
+	n := newNode(t)
+	n.write(flag("ramp", true, "1"))
+	for i := range steps {
+		n.approved(friday.Add(time.Duration(i)*time.Hour), flag("ramp", true, fmt.Sprint(2+i)))
+	}
+	require.Len(t, n.env().ScheduledChanges(), steps)
+	separate := testing.AllocsPerRun(1, func() { n.scheduledRows(n.store.State()) })
+	shared := testing.AllocsPerRun(1, func() { n.scheduledRows(n.store.State().SharingForks()) })
+	require.Less(t, shared, 0.7*separate)
+}
+
+func TestRows_AreTheSameWithSharedForks(t *testing.T) {
+	compared := 0
+	for _, seed := range proptest.Seeds(t, 20) {
+		g, n := generator{rand.New(rand.NewPCG(seed, 2))}, newNode(t)
+		n.write(segment("s", "c1"), flag("p", true, "25"), flag("f", true, "25"))
+		for range 5 {
+			ramp := flag(pick(g, "f", "p"), true, pick(g, "10", "40", "70", "on", "off"))
+			request := pick[fsm.Command](g, ramp, ramp, g.write(pick(g, "s", "p", "f")), setEnabled("p", g.IntN(2) == 0))
+			open := fsm.OpenChange{Scope: dev, Title: "request", Commands: []fsm.Command{request}}
+			open.StartAt = friday.Add(time.Duration(g.IntN(6)) * time.Hour).UnixMilli()
+			if fsm.Check(open) != nil || n.propose(author, open) != nil { // it is invalid, or changes nothing
+				continue
+			}
+			c, _ := n.env().Opened(n.store.State().Index())
+			require.NoError(t, n.approveAs(approver, c.ID, n.effect(c.ID).ReviewHash()), "seed %d", seed)
+		}
+		if edit := g.write(pick(g, "s", "p", "f")); fsm.Check(edit) == nil && g.IntN(2) == 0 {
+			_ = n.propose(author, edit) // it may leave a possible stop, or be rejected
+		}
+		want := n.scheduledRows(n.store.State())
+		require.Equal(t, want, n.scheduledRows(n.store.State().SharingForks()), "seed %d", seed)
+		compared += len(want)
+	}
+	require.Greater(t, compared, 20)
+}

@@ -130,7 +130,7 @@ func (s *site) activities(i int) []string {
 		return []string{start}
 	case position < 155:
 		schedule := []string{
-			`one-time {"action":"SET_PERCENTAGE","targetPercentage":50`,
+			`one-time {"action":"SET_PERCENTAGE","targetPercentage":50,"controls":"default"`,
 			`one-time {"action":"DISABLE"`,
 			`window {"action":"DISABLE","endTime":"` + daysAhead(i%60+1) + `"`,
 			fmt.Sprintf(`recurring {"action":"DISABLE","cron":"%d 3 * * 1-5","timezone":"Europe/Berlin"`, i%60),

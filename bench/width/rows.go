@@ -2,6 +2,7 @@ package main
 
 import (
 	"cmp"
+	"fmt"
 	"slices"
 	"strings"
 	"time"
@@ -192,6 +193,15 @@ func planLaunch(flag string) string {
 		"hoist flag set " + flag + " --split on=50%,off=50% --change Launch --start-at +99h -o json\n" + approveRequest
 }
 
+// planRamp schedules direct writes that raise the percentage of a new flag every hour.
+func planRamp(flag string, steps int) string {
+	script := "hoist flag create " + flag + " --split on=1%,off=99% --enabled"
+	for step := range steps {
+		script += fmt.Sprintf("\nhoist flag set %s --split on=%d%%,off=%d%% --start-at +%dh", flag, 2+step, 98-step, 99+step)
+	}
+	return script
+}
+
 var requests = []row{
 	{job: one, steps: "hoist flag set probe-50 --split on=1{i}% --change Probe"},
 	// These two also check the plans of the environment.
@@ -203,6 +213,16 @@ var requests = []row{
 	{name: "hoist flag disable, which holds a launch", job: one, steps: "hoist flag disable held-{i}", before: planLaunch("held-{i}")},
 	{job: one, steps: "hoist flag schedule resume {id} --yes",
 		before: planLaunch("resumed-{i}") + "\nhoist flag disable resumed-{i}"},
+	{job: one, steps: "hoist change resume {id} --yes", before: planLaunch("again-{i}") + "\nhoist flag disable again-{i}"},
+	{job: one, steps: "hoist flag enable enabled-{i} --resume", before: planLaunch("enabled-{i}") + "\nhoist flag disable enabled-{i}"},
+	{job: one, steps: "hoist flag unkill unkilled-{i} --resume",
+		before: planLaunch("unkilled-{i}") + "\nhoist flag kill unkilled-{i} --reason test"},
+	{job: one, steps: "hoist flag rule remove tidy-{i} 1 --keep-plans",
+		before: planLaunch("tidy-{i}") + "\n" + `hoist flag rule add tidy-{i} --if "plan in pro" --then on`},
+	{name: "hoist flag set, which cuts a schedule", job: one, steps: "hoist flag set cut-{i} --split on=5%,off=95%",
+		before: "hoist flag create cut-{i} --split on=10%,off=90% --enabled\nhoist flag schedule create cut-{i} --percentage 50 --at +99h"},
+	{name: "hoist flag set, with 10 scheduled requests", job: one, steps: "hoist flag set ramp-{i} --description edited",
+		before: planRamp("ramp-{i}", 10), limit: 2 * time.Second},
 	{job: one, steps: "hoist promotion create --from dev --to staging --flag probe-55", before: editProbeInDev + "created-{i}"},
 	{job: one, steps: "hoist promotion validate {id}", before: editProbeInDev + "validated-{i}\n" + promoteProbe},
 	{job: one, steps: "hoist promotion execute {id}", before: editProbeInDev + "executed-{i}\n" + promoteProbe + validateRequest},
@@ -218,13 +238,24 @@ const (
 	mergeLimit = 4 * time.Second // for merging every flag with its history
 )
 
+// mergeDeclared returns the call with which the Terraform provider plans an edit of a flag.
+func mergeDeclared(base, edited object) string {
+	return "ManifestService/Merge " +
+		encode(object{"environment": "production", "object": "flag", "base": []byte(encode(base)), "definition": []byte(encode(edited))})
+}
+
 var flagFiles = slices.Concat(each(all, `
 hoist export -o json
 hoist export --format sdk`), []row{
 	{job: all, steps: "hoist export", limit: yamlLimit},
 	{job: all, steps: "hoist export -f folder", before: "hoist export -f folder/flags.yaml --force", limit: 2 * yamlLimit,
 		files: func(s *site, _ int) error { return s.write("folder/flags.yaml", "") }},
+	{job: all, steps: "hoist export -f drift --drift", limit: 2 * yamlLimit,
+		before: "hoist export -f drift/flags.yaml --force\nhoist flag target probe-57 on drift-{i}",
+		files:  func(s *site, _ int) error { return s.write("drift/flags.yaml", "") }},
+	{name: "ManifestService/Merge", job: one, steps: mergeDeclared(probe(58, edit{}), probe(58, edit{country: "SE"}))},
 	{job: all, steps: "hoist validate flags.yaml", files: exportFiles, limit: yamlLimit},
+	{name: "hoist diff, YAML without differences", job: all, steps: "hoist diff -f dev.yaml -e dev", files: exportFiles, limit: yamlLimit},
 	{name: "hoist apply, YAML without differences", job: all, steps: "hoist apply -f dev.yaml -e dev", files: exportFiles,
 		limit: yamlLimit},
 	{name: "hoist diff, one flag", job: all, steps: "hoist diff -f edited.json", files: editExport("probe-56")},

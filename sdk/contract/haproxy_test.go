@@ -114,7 +114,7 @@ func startLoadBalancer(t *testing.T, config, mode string, servers []string) *hap
 
 // The faults of a server.
 const (
-	cutOff     = "cut off"          // its connections to the other servers are refused
+	cutOff     = "cut off"          // its connections to the other servers fail at once
 	dropping   = "dropping packets" // those connections deliver nothing
 	frozen     = "frozen"
 	crashed    = "crashed"

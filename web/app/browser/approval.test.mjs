@@ -110,7 +110,7 @@ test("rollout approval: from the policy dialog to an approved start", async (t) 
     assert.equal(await isRolloutRunning(), true);
     await navigateTo(page, "at=activity&view=events");
     await page.getByRole("listitem").filter({ hasText: "Change request applied" }).getByRole("link", { name: title }).waitFor();
-    await page.getByText(/^Rollout holding at 5\s%/).waitFor();
+    await page.getByText(/^Rollout waiting at 5\s%/).waitFor();
     await page
       .getByRole("listitem")
       .filter({ hasText: /Rollout started at 10\s%/ })

@@ -2,6 +2,7 @@
 import assert from "node:assert/strict";
 import { createServer } from "node:http";
 import { test } from "node:test";
+import { findDialogs, independentDialogs, writingDialogs } from "./dialogs.mjs";
 import { browser, chooseAction, eventually, listen, startDevServer, visit } from "./harness.mjs";
 import { pasteInto } from "./typing.mjs";
 
@@ -64,14 +65,14 @@ async function createSchedule(call, more) {
   return (await call("ScheduleService/Create", { schedule })).schedule.id;
 }
 
-async function startGuard(call, t) {
-  const data = () => ({ resultType: "vector", result: [{ metric: {}, value: [Date.now() / 1000, "0"] }] });
+async function startGuard(call, t, { result, interval = "1m", guard = "1h" } = {}) {
+  const data = () => ({ resultType: "vector", result: result ?? [{ metric: {}, value: [Date.now() / 1000, "0"] }] });
   const source = createServer((_, response) => response.end(JSON.stringify({ status: "success", data: data() })));
   t.after(() => source.close());
   const prometheus = { address: `http://127.0.0.1:${await listen(source)}`, query: "errors" };
-  const metrics = [{ name: "errors", scope: "global", interval: "1m", failureCondition: "result[0] > 0.05", prometheus }];
+  const metrics = [{ name: "errors", scope: "global", interval, failureCondition: "result[0] > 0.05", prometheus }];
   await call("TemplateService/Put", { key: "guard", plan: JSON.stringify({ steps, analysis: { background: { metrics } } }) });
-  return (await call("FlagService/Put", { flag: flag(acme), write: { guard: "1h", guardTemplate: "guard" } })).receipt.guardId;
+  return (await call("FlagService/Put", { flag: flag(acme), write: { guard, guardTemplate: "guard" } })).receipt.guardId;
 }
 
 async function promote(call) {
@@ -82,12 +83,59 @@ async function promote(call) {
   return id;
 }
 
+const putSegment = (more, write) => (call) => call("SegmentService/Put", { segment: { key: "beta", ...more }, write });
+const putIntegration = (method, description) => (call) =>
+  call(`NotificationService/${method}`, { key: "ops", url: "http://127.0.0.1:1", settings: { format: "slack", description } });
+const createEnvironment = (call) => call("EnvironmentService/Create", { key: "qa" });
+const proposalOf = (put) => async (call) => (await put({}, { changeTitle: "New" })(call)).receipt.changeId;
+const replacementOf = (put) => (call, changeId) => put({ name: "Other" }, { changeId, replaceChange: true })(call);
+const putNewFlag = (more, write) => (call) => call("FlagService/Put", { flag: flag({ key: "fresh", enabled: false, ...more }), write });
+
+async function openRequestOfAnn(call) {
+  await setPolicy({ requiredApprovals: 1 })(call);
+  const { secret } = await call("TokenService/Create", { kind: "adm", role: "editor", owner: "ann" });
+  return openRequest((procedure, request) => call(procedure, request, secret));
+}
+
+async function holdRequest(call) {
+  const { changeId: id } = (await call("FlagService/Put", { flag: flag(released), write: { startAt: "2099-03-01T06:00:00Z" } })).receipt;
+  await call("FlagService/Kill", { key: "chat" });
+  await eventually("the hold", async () => (await call("ChangeService/Get", { id })).change.hold);
+  return id;
+}
+
+async function cancelRequestOfTwoFlags(call) {
+  await putNewFlag({ enabled: true })(call);
+  const { changeId: id } = (await call("FlagService/SetEnabled", { keys: ["chat", "fresh"], write: { changeTitle: "Off" } })).receipt;
+  await call("ChangeService/Move", { id, move: "cancel" });
+  return id;
+}
+
+async function startWindow(call) {
+  const id = await createSchedule(call, { start: new Date(Date.now() + 2000).toISOString(), end: "2099-03-01T06:00:00Z" });
+  await eventually("the start", async () => (await call("ScheduleService/Get", { id })).status === "active");
+  return id;
+}
+
+/** endGuardWithoutData returns a guard whose metric has never had data. */
+async function endGuardWithoutData(call, t) {
+  const id = await startGuard(call, t, { result: [], interval: "1s", guard: "3s" });
+  await eventually("the end of the guard", async () => (await call("GuardService/Get", { id })).guard.nextCommand);
+  return id;
+}
+
+const guardCase = {
+  prepare: endGuardWithoutData,
+  address: (id) => `guard=${id}`,
+  change: (call, id) => call("GuardService/Measure", { id }),
+};
 const rolloutCase = { prepare: startRollout, address: (id) => `rollout=${id}`, change: moveRollout("promote") };
 const requestCase = { prepare: openRequest, address: (id) => `review=${id}`, change: editRequest, shows: /Everyone gets on/ };
 
 /**
  * prepare returns the ID that address and change get. change is bob's write. shows matches the dialog after its first confirmation.
  * fill completes the form before each confirmation. If the change is final, the action cannot be confirmed afterwards.
+ * rejects matches the error of a dialog that compares in its own way, or whose write the server rejects.
  */
 const cases = {
   "next step": { ...rolloutCase, open: click("Next step"), shows: /50\s% of all users.*moves to 50\s%.*advanced from 5\s% to 10\s%/s },
@@ -270,6 +318,202 @@ const cases = {
     change: (call) => call("TokenService/Create", { kind: "adm", role: "viewer", owner: "eve", name: "laptop" }),
     shows: /laptop/,
   },
+  "change the owner": {
+    address: "at=flags",
+    open: onSelection("Change owner"),
+    change: putFlag({ owner: "search" }),
+    fill: { "New owner": "payments" },
+    shows: /Now: search/,
+  },
+  "edit tags": {
+    address: "at=flags",
+    open: onSelection("Edit tags"),
+    change: putFlag({ tags: ["old"] }),
+    fill: { "Tags to add": "new" },
+    shows: /Tags to remove\s+old/,
+  },
+  duplicate: { address: "flag=chat", open: choose("Duplicate"), change: putFlag(acme) },
+  "replace all keys": {
+    prepare: putSegment({ include: ["a", "b"] }),
+    address: "at=segments&segment=beta",
+    open: async (page) => {
+      await click("Add or remove keys")(page);
+      await page.getByLabel("Action").selectOption("replace");
+    },
+    change: putSegment({ include: ["a", "b", "c"] }),
+    fill: { "Keys, one per line": "x\ny" },
+    shows: /2 to add, 3 to remove/,
+    final: true, // a second confirmation edits only the draft
+  },
+  "edit the details of a segment": {
+    prepare: putSegment(),
+    address: "at=segments&segment=beta",
+    open: click("Edit details"),
+    change: putSegment({ owner: "search" }),
+    fill: { Owner: "payments" },
+    rejects: /Another user changed Owner to “search”/,
+  },
+  "create a segment": {
+    address: "at=segments",
+    open: click("New segment"),
+    change: putSegment(),
+    fill: { Name: "beta" },
+    rejects: /Segment beta already exists in dev/,
+    final: true,
+  },
+  "create a flag": {
+    address: "at=flags",
+    open: click("New flag"),
+    change: putNewFlag(),
+    fill: { Name: "fresh" },
+    rejects: /Flag fresh already exists in dev/,
+    final: true,
+  },
+  "create a flag in another environment": {
+    address: "flag=chat",
+    open: async (page) => {
+      await page.getByRole("navigation", { name: "Environment" }).getByRole("link", { name: "staging" }).click();
+      await click(/^Create/)(page);
+    },
+    change: putFlag(released, "staging"),
+    rejects: /^Nothing was done, because|Flag chat already exists in staging/,
+    final: true,
+  },
+  "edit a proposed flag": {
+    prepare: proposalOf(putNewFlag),
+    address: (id) => `review=${id}`,
+    open: choose("Edit"),
+    change: replacementOf(putNewFlag),
+    rejects: /the request was edited or closed/,
+    final: true,
+  },
+  "edit a proposed segment": {
+    prepare: proposalOf(putSegment),
+    address: (id) => `review=${id}`,
+    open: choose("Edit"),
+    change: replacementOf(putSegment),
+    rejects: /the request was edited or closed/,
+    final: true,
+  },
+  "propose again": {
+    prepare: cancelRequestOfTwoFlags,
+    address: (id) => `review=${id}`,
+    open: click("Propose again"),
+    change: putFlag(released),
+  },
+  "resume a request": {
+    ...requestCase,
+    prepare: holdRequest,
+    open: click("Resume"),
+    change: (call, id) => call("ChangeService/Move", { id, move: "cancel" }),
+    shows: undefined,
+    final: true,
+  },
+  "choose reviewers": {
+    ...requestCase,
+    prepare: openRequestOfAnn,
+    open: choose("Choose reviewers"),
+    fill: { Reviewers: "eve" },
+    shows: undefined,
+  },
+  "request changes": { ...requestCase, prepare: openRequestOfAnn, open: click("Request changes"), fill: { "Comment for ann": "No" } },
+  "edit a promotion": {
+    prepare: async (call) => {
+      const request = { sourceEnvironment: "dev", targetEnvironment: "staging", promotionType: "FULL", validate: true };
+      return (await call("PromotionService/Create", request)).promotion.id;
+    },
+    address: (id) => `review=${id}`,
+    open: click("Edit"),
+    change: putFlag(released),
+    rejects: /^Nothing was done, because the effect has changed/,
+  },
+  "promote to two environments": {
+    prepare: inTurn(createEnvironment, (call) =>
+      call("EnvironmentService/SetPolicy", { environment: "qa", policy: { allowFrom: ["dev"] }, fields: ["allowFrom"] }),
+    ),
+    address: "at=pipeline",
+    open: async (page) => {
+      await page.getByLabel("Promote chat").check();
+      await page.getByRole("checkbox", { name: "qa" }).check();
+      await click("Propose")(page);
+    },
+    change: putFlag(released),
+    rejects: /Nothing was done, because the diff has changed.* by bob/,
+  },
+  "change the end of a schedule": {
+    prepare: startWindow,
+    address: "flag=chat",
+    open: click("Change end"),
+    change: (call, id) => call("ScheduleService/Delete", { id }),
+    final: true,
+  },
+  "measure a guarded change": { ...guardCase, open: click(/^Measure/), final: true },
+  "accept a guarded change": { ...guardCase, open: click(/^Accept/), final: true },
+  "release an aborted candidate": {
+    prepare: inTurn(startRollout, moveRollout("abort"), (call) => call("TemplateService/Put", { ...template("Slow"), default: true })),
+    address: "start=chat",
+    open: async (page) => {
+      await page.locator('.start-form button[type="submit"]:not([aria-disabled="true"])').click();
+    },
+    change: putFlag(acme),
+  },
+  "save as a template": {
+    prepare: (call) => call("TemplateService/Put", { ...template("Default"), key: "first", default: true }),
+    address: "start=chat",
+    open: async (page) => {
+      await click("Customize for this rollout")(page);
+      await page.locator("summary", { hasText: "Options" }).click();
+      await click("Save as template")(page);
+    },
+    change: (call) => call("TemplateService/Put", template("Slow")),
+    fill: { Key: "slow" },
+    rejects: /already exists/,
+    final: true,
+  },
+  "edit a budget": {
+    prepare: (call) => call("RolloutService/SetBudget", budget(0.99)),
+    address: "at=settings&environment=dev",
+    open: click("Edit budget"),
+    change: (call) => call("RolloutService/SetBudget", budget(0.999)),
+    fill: { Objective: "95" },
+    rejects: /another user changed/,
+  },
+  "edit a policy": {
+    address: "at=settings&environment=dev",
+    open: click("Edit policy"),
+    change: setPolicy({ requiredApprovals: 3 }),
+    fill: { "Required approvals": "2" },
+    rejects: /another user changed Required approvals to “3”/,
+  },
+  "edit an integration": {
+    prepare: putIntegration("Create", "First"),
+    address: "at=settings&section=integrations&integration=ops",
+    open: click("Edit"),
+    change: putIntegration("Update", "Second"),
+    fill: { Description: "Third" },
+    rejects: /another user changed the description to “Second”/,
+  },
+  "create an environment": {
+    address: "at=settings",
+    open: click("New environment"),
+    change: createEnvironment,
+    fill: { "Key, such as": "qa" },
+    rejects: /Environment qa already exists/,
+    final: true,
+  },
+  "clone an environment": {
+    address: "at=settings&environment=dev",
+    open: click("Clone"),
+    change: putFlag(released),
+    fill: { "Key of the new": "qa" },
+  },
+  "reorder the environments": {
+    address: "at=settings",
+    open: click("Reorder"),
+    change: createEnvironment,
+    rejects: /another user changed the environments/,
+    final: true,
+  },
 };
 
 /** Stops run whatever has changed. */
@@ -278,7 +522,16 @@ const stops = {
   "turn off": { address: "at=flags", open: onSelection("Turn off"), change: putFlag(released) },
   "pause a rollout": { ...rolloutCase, open: click("Pause") },
   "abort a rollout": { ...rolloutCase, open: click("Abort") },
+  freeze: { address: "at=activity", open: click("Freeze dev"), change: putFlag(released) },
 };
+
+test("confirmation: every dialog has a case, or is known to need none", () => {
+  assert.deepEqual(findDialogs().sort(), [...writingDialogs.map(([dialog]) => dialog), ...independentDialogs].sort());
+  assert.deepEqual(
+    writingDialogs.filter(([, name]) => !cases[name] && !stops[name]),
+    [],
+  );
+});
 
 /** changeBehindDialog opens the dialog of a case, and then makes bob's write. */
 async function changeBehindDialog(t, { prepare, address, open, change, fill = {}, tick }) {
@@ -311,7 +564,10 @@ for (const [name, c] of Object.entries(cases)) {
     const { hoist, dialog, confirm, ownWrites } = await changeBehindDialog(t, c);
     const before = await ownWrites();
     await confirm();
-    await dialog.getByText(/^Nothing was done, because .* by bob/).waitFor();
+    await dialog
+      .getByText(c.rejects ?? /^Nothing was done, because .* by bob/)
+      .first()
+      .waitFor();
     assert.equal(await ownWrites(), before);
     if (c.shows) {
       await eventually(`${c.shows} in ${await dialog.innerText()}`, async () => c.shows.test(await dialog.innerText()));

@@ -192,10 +192,7 @@ createWriteTest({ flags: [...vendorFlags, { key: "limit", kind: "config", type: 
       await page.getByRole("group", { name: "Selected flags" }).getByRole("button", { name: action, exact: true }).click();
     };
     await selectAndChoose("Kill");
-    await page
-      .getByRole("dialog")
-      .getByText(/^Not killed, because .*: limit/)
-      .waitFor();
+    await page.getByRole("dialog").getByText("Not killed: limit (a config has no off variant).").waitFor();
     await typeInto(page.getByLabel("Reason"), "vendor outage");
     await assertAccessible(page);
     await button(page, "Kill now").click();

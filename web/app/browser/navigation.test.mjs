@@ -199,6 +199,6 @@ test("Activity: a bulk write is one row, and a single write shows its effect", a
   await bulk.click();
   await page.getByRole("article", { name: "flag theme" }).waitFor();
   await assertAccessible(page);
-  await typeInto(page.getByLabel("Actor (exact name)"), "vera");
+  await typeInto(page.getByLabel("Actor (name or email)"), "vera");
   await page.getByText("No changes match the filter.").waitFor();
 });

@@ -332,7 +332,7 @@ test("audit log: filters by URL and actor, and verifies the hash chain", async (
   const { page } = await open(t, "?env=dev&at=activity&view=events&of=rather");
   await page.getByRole("button", { name: "Turned on" }).waitFor();
   assert.equal(await page.getByRole("list", { name: "Events" }).getByRole("listitem").count(), 3);
-  await typeInto(page.getByLabel("Actor (exact name)"), "lea");
+  await typeInto(page.getByLabel("Actor (name or email)"), "lea");
   await page.getByRole("button", { name: "Turned on" }).waitFor({ state: "detached" });
   await page.getByRole("button", { name: "Turned off" }).waitFor();
   await page.getByRole("button", { name: "Check for tampering" }).click();

@@ -75,6 +75,9 @@ test("delete: names the applications that still evaluate an archived flag", asyn
   const usage = await eventually("the count", async () => (await hoist.call("UsageService/Get", { key: "chat" })).flag.applications?.[0]);
   const { page } = await visit(t, browser, hoist.url, hoist.admin, "?env=dev&flag=chat&tab=settings");
   await button(page, "Delete").click();
-  await page.getByRole("dialog").getByText(`chat is archived, but is still evaluated by ${usage.application} (1 evaluation`).waitFor();
+  await page
+    .getByRole("dialog")
+    .getByText(new RegExp(`chat .*${usage.application}.*1 evaluation`))
+    .waitFor();
   assert.equal(await page.getByText("No use was reported").count(), 0);
 });

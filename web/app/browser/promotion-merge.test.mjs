@@ -35,7 +35,7 @@ test("promotions: the target keeps its disable, and the approver sees that a for
   await setApprovals(1);
   await page.getByRole("group", { name: "Newer in staging" }).getByLabel("Promote tax").check();
   await page.getByRole("button", { name: "Propose", exact: true }).click();
-  await page.getByRole("alert").getByText("Deselect it, or force an equal copy").waitFor();
+  await page.getByRole("alert").getByText("Deselect it and make the change in staging, or force an equal copy").waitFor();
   await page.getByLabel("Force an equal copy").check();
   await page.getByRole("button", { name: "Propose", exact: true }).click();
   await page.getByRole("table", { name: "Recent promotions" }).getByRole("link", { name: /tax/ }).first().click();

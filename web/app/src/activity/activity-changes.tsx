@@ -217,9 +217,12 @@ export function AllChanges({
     .filter((c) => definitionKind(c.object))
     .map((c) => `${definitionKind(c.object)}/${c.key}`)
     .filter((target) => !known.has(target));
-  const [key = "", actor = ""] = ["of", "who"].map((name) => (query.value.get(name) ?? "").trim());
-  const hasKey = (target = "") => parseTarget(target).key.toLowerCase().includes(key.toLowerCase());
-  const byActor = (e: AuditRowJson) => [e.actor, ...(e.origin?.authors ?? [])].some((by) => by && actorName(by) === actor);
+  const [key = "", actor = ""] = ["of", "who"].map((name) => (query.value.get(name) ?? "").trim().toLowerCase());
+  const hasKey = (target = "") => parseTarget(target).key.toLowerCase().includes(key);
+  const byActor = (e: AuditRowJson) =>
+    [e.actor, ...(e.origin?.authors ?? [])].some(
+      (by) => by && [actorName(by), by.email, by.owner].some((name) => name?.toLowerCase() === actor),
+    );
   const objects = [...grouped.objects, ...withoutEvents.map((target) => ({ target, events: [] }))].filter(
     (o) => hasKey(o.target) && (!actor || o.events.some(byActor)),
   );

@@ -1,7 +1,6 @@
 // The upcoming changes of Activity: the next steps of rollouts, the next runs of schedules, and scheduled change requests.
 import type { ComponentChildren } from "preact";
 import type { RolloutJson } from "../api/hoist/v1/rollout_pb";
-import type { ScheduleJson } from "../api/hoist/v1/schedule_pb";
 import { screen } from "../shared/address";
 import { capitalized } from "../shared/format";
 import { usePaged } from "../parts/paged";
@@ -9,11 +8,9 @@ import { allPlannedChanges, needsAttention, Outlook } from "../flags/planned-lab
 import type { PlannedChange } from "../flags/planned";
 import { percent } from "../shared/served";
 import { ActionButton } from "../parts/act";
-import { actorName, formatSpan, CodeText } from "../parts/basics";
-import { Estimate } from "../rollouts/estimate";
-import { errorText, toast } from "../parts/dialog";
-import { loadOverrides, reviews, rollouts } from "../server/store";
-import { reportWrite, write } from "../server/write";
+import { actorName, formatSpan, CodeText, Estimate } from "../parts/basics";
+import { confirmScheduleAction } from "../flags/planned-actions";
+import { reviews, rollouts } from "../server/store";
 import { confirmMove } from "../rollouts/rollout-actions";
 
 interface Entry {
@@ -25,6 +22,8 @@ interface Entry {
   what: ComponentChildren;
   about: ComponentChildren;
   plan?: PlannedChange;
+  /** Its time is not known, because a freeze has stopped the clock of the rollout. */
+  isFrozen?: boolean;
   pause?: { verb: "rollout.pause" | "schedule.pause"; run: () => void };
 }
 
@@ -44,33 +43,24 @@ function upcomingChanges(env: string, running: RolloutJson[]): Entry[] {
         name: r.flag ?? "",
         href: screen({ flag: r.flag }),
         at: r.holdEnd ?? "",
+        isFrozen: Boolean(r.freeze),
         what: (
           <>
             From {percent(Number(r.weight ?? 0))} to <b>{share >= 100 ? "all users" : percent(share)}</b>
           </>
         ),
         about:
-          (r.freeze ? "After the unfreeze and the rest of its hold" : until(r.holdEnd ?? "")) +
+          (r.freeze ? "After the unfreeze and the rest of its wait" : until(r.holdEnd ?? "")) +
           (r.metrics?.some((m) => !m.dryRun) ? ", if its metrics pass" : ""),
         pause: { verb: "rollout.pause", run: () => confirmMove(r, "pause", () => undefined) },
       };
     });
-  const pause = async ({ id, flag }: ScheduleJson) => {
-    try {
-      const { receipt } = await write("ScheduleService/Pause", { environment: env, id }, `${flag}: pause a schedule`);
-      reportWrite(receipt, `${flag}: schedule paused.`);
-      await loadOverrides(env);
-    } catch (e) {
-      toast.value = { text: errorText(e), harm: true };
-    }
-  };
   const planned = allPlannedChanges(env)
-    .filter((plan) => plan.at && plan.obstacle !== "paused")
+    .filter((plan) => plan.at)
     .map((plan): Entry => {
-      const { at = "", review, schedules: [first, ...others] = [] } = plan;
+      const { at = "", review, schedules: [first] = [] } = plan;
       const origin = first ? "by a schedule" : `proposed by ${actorName(reviews.value.find((c) => c.id === review)?.author)}`;
-      // Pausing one schedule of a group could stop its end but not its start. The flag's timeline pauses the whole group.
-      const canPause = first?.status === "waiting" && others.length === 0 && !first.metadata?.group;
+      const pause = () => confirmScheduleAction("Pause", { env, flag: { key: first?.flag } }, plan);
       return {
         id: plan.causes.join(),
         name: first?.flag ?? plan.what,
@@ -79,7 +69,7 @@ function upcomingChanges(env: string, running: RolloutJson[]): Entry[] {
         what: <b>{first ? <CodeText text={plan.what} /> : "The request is applied"}</b>,
         about: plan.obstacle || plan.isFrozen ? capitalized(origin) : `${until(at)}, ${origin}`,
         plan,
-        pause: canPause ? { verb: "schedule.pause", run: () => void pause(first) } : undefined,
+        pause: first?.status === "waiting" ? { verb: "schedule.pause", run: pause } : undefined,
       };
     });
   return [...steps, ...planned].sort((a, b) => Date.parse(a.at) - Date.parse(b.at));
@@ -95,7 +85,7 @@ export function Upcoming({ env }: { env: string }) {
       <ol class="timeline upcoming">
         {shown.map((e) => (
           <li key={e.id}>
-            <Estimate at={Date.parse(e.at)} />
+            {e.isFrozen ? <span class="muted">Frozen</span> : <Estimate at={Date.parse(e.at)} />}
             <div>
               <a href={e.href}>{e.name}</a>
               <p>{e.what}</p>

@@ -214,7 +214,7 @@ export function Activity() {
             <TextField id="filter" label="Flag or segment" value={query.value.get("of") ?? ""} change={setParameter("of")} />
           )}
           {view !== "user" && (
-            <TextField id="actor" label="Actor (exact name)" value={query.value.get("who") ?? ""} change={setParameter("who")} />
+            <TextField id="actor" label="Actor (name or email)" value={query.value.get("who") ?? ""} change={setParameter("who")} />
           )}
         </div>
         <ErrorMessage text={error} />

@@ -13,6 +13,7 @@ import { Disclosure } from "../parts/disclosure";
 import { LoadState } from "../parts/load-state";
 import { usePaged } from "../parts/paged";
 import { reviews } from "../server/store";
+import { withTitle } from "../shared/review-status";
 import { loadVersions, type ObjectRef, parseTarget } from "../shared/versions";
 import { definitionKind, ItemList } from "../reviews/differences";
 import { EventLabel, sharedRead } from "./event-label";
@@ -25,7 +26,7 @@ function RequestTitle({ id, fallback }: { id: string; fallback: string }) {
     id,
     open ? "open" : "closed",
   );
-  const change = open ?? stored.data;
+  const change = open ?? (stored.data && withTitle(stored.data));
   return <>{change?.title || change?.items?.[0]?.key || (change || stored.error ? `${fallback} ${id}` : "loading…")}</>;
 }
 

@@ -3,8 +3,12 @@
 import { signal } from "@preact/signals";
 import type { ProblemJson } from "../api/hoist/v1/common_pb";
 import type { FlagJson, FlagReceiptJson, VersionJson } from "../api/hoist/v1/flag_pb";
+import type { SegmentJson } from "../api/hoist/v1/segment_pb";
+import { without } from "../flags/draft";
+import { targetKeys, targetRules, withTargets } from "../shared/flag-edits";
+import { listNames } from "../shared/format";
 import { decodeRecord } from "../shared/diff";
-import { formatInstant } from "../shared/local-time";
+import { formatInstant, zoneOf } from "../shared/local-time";
 import { Fact } from "../parts/basics";
 import { onDemand, openDialog, toast } from "../parts/dialog";
 import { Diff } from "../parts/diff";
@@ -24,6 +28,21 @@ import { missingRole } from "../shared/permissions";
 
 /** The server rejects a restore or a revert with one of these warnings, unless its author has confirmed it. */
 export const confirmedCodes = ["weakened-kill", "in-use", "possibly-in-use", "usage-unknown"];
+
+/** withoutKeys returns a flag without some of its individual targets, or a segment without some of its keys. */
+function withoutKeys(definition: FlagJson & SegmentJson, keys: string[]): FlagJson & SegmentJson {
+  const { include, exclude, until = {} } = definition;
+  const kept = targetRules(definition).reduce<FlagJson>(
+    (flag, list) => withTargets(flag, list.then?.variant ?? "", without(targetKeys(list), keys), list),
+    definition,
+  );
+  return {
+    ...kept,
+    include: include && without(include, keys),
+    exclude: exclude && without(exclude, keys),
+    until: Object.fromEntries(Object.entries(until).filter(([key]) => !keys.includes(key))),
+  };
+}
 
 /** confirmRestore shows the diff from the current version to an earlier one. */
 export function confirmRestore(
@@ -61,6 +80,9 @@ export function confirmRestore(
     return written;
   };
   const restored = kind === "segment" ? undefined : decodeRecord<FlagJson>(earlier.record);
+  const definition = decodeRecord<FlagJson & SegmentJson>(earlier.record) ?? {};
+  const ended = Object.entries(definition.until ?? {}).flatMap(([member, at]) => (Date.parse(at) <= Date.now() ? member : []));
+  const target = ended.length > 0 ? withoutKeys(definition, ended) : definition;
   const toConfirm = () => warnings.value.filter((w) => confirmedCodes.includes(w.code ?? ""));
   const risk = () => {
     const state = flags.value.get(env)?.get(key);
@@ -86,7 +108,8 @@ export function confirmRestore(
             ))}
           </ul>
         )}
-        <Diff kind={kind} before={decodeRecord(shown.value.record)} after={decodeRecord(earlier.record)} />
+        <Diff kind={kind} before={decodeRecord(shown.value.record)} after={target} />
+        {ended.length > 0 && <p class="small muted">Not restored, because their end dates have passed: {listNames(ended)}.</p>}
         <WhenField id="restore-at" later={later.value} change={(time) => (later.value = time)} />
       </>
     ),
@@ -100,13 +123,22 @@ export function confirmRestore(
     act: async (comment) => {
       const request = {
         ...version,
-        write: { expectedRevision: shown.value.record ? shown.revision : "0", comment, confirmed: toConfirm().length > 0 },
+        write: {
+          expectedRevision: shown.value.record ? shown.revision : "0",
+          comment,
+          confirmed: toConfirm().length > 0,
+          startZone: later.value && zoneOf(later.value),
+        },
       };
       const title = verb === "Undo" ? `Undo the last edit of ${key}` : `${key}: restore an earlier version`;
       const startAt = startOf(later.value);
       const response: FlagReceiptJson & Written = await writeAt(startAt, procedure, request, title);
       cacheFlag(env, response.state);
-      reportWriteAt(startAt, response, `${key} is restored.`);
+      reportWriteAt(
+        startAt,
+        response,
+        response.receipt?.changed ? `${key} is restored.` : `Nothing was restored, because ${key} is already like that.`,
+      );
     },
   });
 }

@@ -21,10 +21,12 @@ import { confirmedCodes } from "./restore";
 const maxLoadedDiffs = 50;
 
 /** risksOf returns the warnings of a dry run that need a confirmation. */
-const risksOf = (receipt?: ReceiptJson): string[] =>
-  warningsOf(receipt)
-    .filter((w) => confirmedCodes.includes(w.code ?? ""))
-    .map((w) => describeWarning(w));
+const risksIn = (receipt?: ReceiptJson) => warningsOf(receipt).filter((w) => confirmedCodes.includes(w.code ?? ""));
+
+const risksOf = (receipt?: ReceiptJson): string[] => risksIn(receipt).map(describeWarning);
+
+/** riskSubjects identifies the risks without their messages, whose counts and ages keep changing. */
+const riskSubjects = (receipt?: ReceiptJson) => risksIn(receipt).map((w) => [w.code, w.object]);
 
 function Note({ text }: { text: string }) {
   return (
@@ -62,7 +64,7 @@ export async function confirmEnvironmentRevert(env: string, at: string): Promise
   const shown = new Shown(await read(), {
     name: env,
     read,
-    essence: ({ items, preview }) => [items, risksOf(preview?.receipt).length],
+    essence: ({ items, preview }) => [items, riskSubjects(preview?.receipt)],
     events: () => [{ environment: env }],
     revision: ({ plan }) => plan.environmentRevision,
   });
@@ -144,7 +146,7 @@ export async function confirmPromotionRevert(id: string, done: () => void): Prom
   const shown = new Shown(opened, {
     name: "what the revert overwrites",
     read,
-    essence: (r) => [r.items, r.risks.length, r.needsApproval],
+    essence: (r) => [r.items, riskSubjects(r.receipt), r.needsApproval],
     events: (_, { edited }) =>
       edited.map(({ kind, key }) => ({ environment: env, target: `${kind === "segment" ? kind : "flag"}/${key}` })),
   });

@@ -10,7 +10,7 @@ import { blockersOf, control, csv, displayName, treatments } from "./results";
 import { shownExperiment } from "../shared/shown-objects";
 import { currentEnv, flags } from "../server/store";
 import { dryRun, isProtected, launchesNeedApproval, showProposal, write } from "../server/write";
-import { MoveEffect } from "../rollouts/move-effect";
+import { MoveEffect } from "../parts/effect";
 import { ActionMenu } from "../parts/action-bar";
 import { KillSwitch } from "../flags/kill";
 

@@ -101,14 +101,15 @@ export function contextOf(
   clauses: ClauseJson[],
   typesOf: (attribute: string) => string[] = () => [],
 ): Context {
-  return Object.entries(texts).reduce<Context>((context, [name, text]) => {
+  return Object.entries(texts).reduce<Context>((context, [name, typed]) => {
+    const text = typed.trim(); // a pasted value often ends with a space; JSON can express one that needs it
     return text === ""
       ? context
       : setPath(
           context,
           pathOf(name),
           name === "targetingKey"
-            ? text.trim() // a pasted key often ends with a space
+            ? text
             : coerceAttribute(
                 text,
                 clauses.find((c) => c.attribute === name && c.operator),

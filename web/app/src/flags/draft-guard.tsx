@@ -1,4 +1,5 @@
 // The guard of a draft: whether the save starts one, and the choice of another.
+import { screen } from "../shared/address";
 import { duration } from "../shared/format";
 import { Fact } from "../parts/basics";
 import { SelectField } from "../parts/choices";
@@ -35,5 +36,6 @@ export const GuardField = ({ value = "", change, error }: Props) => (
       change={change}
     />
     <ErrorMessage text={value && error && asSentence(error)} reveal />
+    {value && error && <a href={screen({ at: "templates" })}>Show the templates</a>}
   </>
 );

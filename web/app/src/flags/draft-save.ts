@@ -5,9 +5,10 @@ import type { WriteOptionsJson } from "../api/hoist/v1/common_pb";
 import type { FlagStateJson } from "../api/hoist/v1/flag_pb";
 import { proposalFor } from "../reviews/change-draft";
 import { diffDefinitions } from "../shared/diff";
-import { type Draft, draftOf, keepDraft } from "./draft";
+import { type Draft, draftOf, keepDraft, same } from "./draft";
 import { draftProblems, finalizeDraft, withRemovedEnds, withSavedRuleIds } from "./draft-edits";
 import { definitionOf, endError, needsSchedules, planSchedules } from "./draft-schedules";
+import { zoneOf } from "../shared/local-time";
 import { describeProblems, rejectMistakes } from "./mistakes";
 import { errorText, toast } from "../parts/dialog";
 import { startOf, whenError } from "../parts/when-field";
@@ -65,8 +66,8 @@ export function timingProblem(env: string, draft: Draft): string {
 }
 
 function writeEdit(environment: string, draft: Draft, given: WriteOptionsJson, proposal: Proposal) {
-  const startAt = startOf(draft.later);
-  const options = { ...given, guard: needsSchedules(draft) ? undefined : draft.guard, keepPlans: draft.keepPlans };
+  const [startAt, startZone] = [startOf(draft.later), draft.later && zoneOf(draft.later)];
+  const options = { ...given, guard: needsSchedules(draft) ? undefined : draft.guard, keepPlans: draft.keepPlans, startZone };
   const resume = (onlyEnablesNow(draft) && draft.resumes) || undefined;
   return onlySwitches(draft)
     ? writeAt(
@@ -132,7 +133,10 @@ async function titleOf(env: string, draft: Draft): Promise<string> {
   const { base, switched } = draft;
   const effect = (await dryRunDraft(env, draft).catch(() => undefined))?.receipt?.effect;
   const saved = { ...base.flag, enabled: switched === undefined ? base.flag?.enabled : !switched };
-  return effect?.title || flagTitle(saved, definitionOf(draft)) + periodText(draft);
+  // The server's title also calls an edit limited if another plan follows it, as the next step of a ramp does.
+  const hasOwnEnd = draft.until !== undefined || !same(definitionOf(draft).until, base.flag?.until);
+  const title = hasOwnEnd ? effect?.title : effect?.title?.replace(/ for a limited time$/, "");
+  return title || flagTitle(saved, definitionOf(draft)) + periodText(draft);
 }
 
 async function sendDraft(env: string, draft: Draft): Promise<Written & { state?: FlagStateJson }> {

@@ -158,7 +158,7 @@ function settingsOf({
 export function draftOfSchedules(saved: FlagJson, schedules: ScheduleJson[]): (Timing & { flag: FlagJson }) | undefined {
   const starts = schedules.filter((s) => !isReturn(s));
   const { start, end, cron, timezone } = starts[0] ?? {};
-  const zone = cron ? timezone || "UTC" : undefined; // a repetition follows the clocks of its own zone
+  const zone = timezone || (cron && "UTC"); // a repetition follows the clocks of its own zone
   const draft = {
     flag: starts.reduce(withAction, saved),
     later: toLocalInput(start, zone),

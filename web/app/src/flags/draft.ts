@@ -10,6 +10,8 @@ export interface EditedRequest {
   title: string;
   diffHash?: string;
   startAt?: string;
+  /** The time zone in which startAt was chosen. */
+  timezone?: string;
   /** The draft is the request's only item. */
   whole: boolean;
   needsApproval: boolean;

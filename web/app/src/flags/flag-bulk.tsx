@@ -1,16 +1,16 @@
 // The dialogs that switch, tag, transfer and promote the selected flags of the flag list.
 import { signal } from "@preact/signals";
-import type { ProblemJson, ReceiptJson } from "../api/hoist/v1/common_pb";
+import type { ProblemJson } from "../api/hoist/v1/common_pb";
 import { screen } from "../shared/address";
 import { without } from "./draft";
 import { countValues, rowsOf } from "../shared/flag-rows";
 import { counted } from "../shared/format";
 import { policyOf } from "../reviews/inbox";
-import { setOwner } from "./owner-save";
+import { createBulkWrite } from "./bulk-write";
+import { zoneOf } from "../shared/local-time";
 import { Fact } from "../parts/basics";
 import { errorText, openDialog, toast } from "../parts/dialog";
 import { ErrorMessage, ListField, TextField } from "../parts/fields";
-import { EnvironmentChoice, type Outcomes, succeeded, summarizeOutcomes, writeInEach } from "../parts/outcomes";
 import { PagedNames } from "../parts/paged";
 import { type Later, startOf, WhenField } from "../parts/when-field";
 import { whyNotAllowed } from "../shared/permissions";
@@ -96,68 +96,32 @@ export function switchFlags(env: string, selected: string[], enabled: boolean, d
     act: async (comment) => {
       const startAt = startOf(later.value);
       const title = `Turn ${word} ${listKeys(keys)}`;
-      const written = await writeAt(startAt, "FlagService/SetEnabled", { ...request, write: { comment } }, title);
+      const written = await writeAt(
+        startAt,
+        "FlagService/SetEnabled",
+        { ...request, write: { comment, startZone: later.value && zoneOf(later.value) } },
+        title,
+      );
       done();
       reportWriteAt(startAt, written, `Targeting of ${subject} is ${word} in ${env}.`);
     },
   });
 }
 
-/** createEnvironmentChoice returns the part of a dialog that repeats an edit of the flags in the environments that the user selects. */
-function createEnvironmentChoice(current: string, keys: string[]) {
-  const selected = signal([current]);
-  const outcomes = signal<Outcomes>(new Map());
-  const unavailable = (env: string) => {
-    const found = flagsIn(env, keys);
-    return !flags.value.has(env)
-      ? "Loading…"
-      : found.length === 0
-        ? "Not defined"
-        : found.map((flag) => whyNotAllowed("flag.put", env, flag)).find(Boolean);
-  };
-  const targets = () => selected.value.filter((env) => !unavailable(env));
-  return {
-    targets,
-    render: () => (
-      <>
-        <EnvironmentChoice
-          options={environments.value.map(({ key: env = "" }) => ({ env, unavailable: unavailable(env) }))}
-          selected={selected.value}
-          change={(envs) => (selected.value = envs)}
-          outcomes={outcomes.value}
-          done="Saved"
-        />
-        {targets().some((env) => flagsIn(env, keys).length < keys.length) && (
-          <p class="small muted">Some of the flags are not defined in every selected environment. They are skipped there.</p>
-        )}
-      </>
-    ),
-    /** save calls edit with the flags that each selected environment has, and reports the outcomes after the phrase done. */
-    async save(done: string, edit: (env: string, keys: string[]) => Promise<ReceiptJson | undefined>): Promise<void> {
-      if (targets().length === 0 && ![...outcomes.value.values()].some(succeeded)) {
-        throw new Error("Select at least one environment.");
-      }
-      await writeInEach(targets(), outcomes, (env) =>
-        edit(
-          env,
-          flagsIn(env, keys).map((f) => f.key ?? ""),
-        ),
-      );
-      toast.value = { text: summarizeOutcomes(done, outcomes.value) };
-    },
-  };
-}
+const edit = { verb: "flag.put", done: "Saved" } as const;
 
-/** changeOwner gives the flags one owner. Each environment that needs approval gets one change request. */
+/** changeOwner gives the flags one owner. Each environment gets one atomic write, or one change request. */
 export function changeOwner(current: string, keys: string[], done: () => void): void {
   const typed = signal("");
   const reason = signal("");
-  const choice = createEnvironmentChoice(current, keys);
+  const choice = createBulkWrite(current, keys, edit);
   const owners = countValues(rowsOf(flags.value, [current]), (f) => (f.owner ? [f.owner] : []));
-  const requests = new Map<string, string>();
+  const currentOwners = () => new Set(choice.pending().flatMap((env) => choice.flagsIn(env).map((f) => f.owner ?? "no owner")));
   openDialog({
     title: `Change the owner of ${counted(keys.length, "flag")}`,
-    text: listKeys(keys),
+    get text() {
+      return `${listKeys(keys)}. Now: ${listKeys([...currentOwners()]) || "no environment is selected"}.`;
+    },
     wide: true,
     more: () => (
       <>
@@ -183,13 +147,19 @@ export function changeOwner(current: string, keys: string[], done: () => void): 
       </>
     ),
     action: "Save",
-    shows: [],
+    shows: choice.shows,
     act: async () => {
       const owner = typed.value.trim(); // scopes compare owners exactly
       if (!owner) {
         throw new Error("Enter the new owner.");
       }
-      await choice.save("Owner changed", (env, found) => setOwner({ env, keys: found, owner, comment: reason.value.trim() }, requests));
+      await choice.save("Owner changed", (env) =>
+        write(
+          "FlagService/SetOwner",
+          { ...choice.selectionIn(env), owner, baseRevision: choice.baseRevisionOf(env), write: { comment: reason.value.trim() } },
+          `Transfer ${keys.length === 1 ? keys[0] : counted(keys.length, "flag")} to ${owner}`,
+        ),
+      );
       done();
     },
   });
@@ -199,8 +169,8 @@ export function changeOwner(current: string, keys: string[], done: () => void): 
 export function editTags(current: string, keys: string[], done: () => void): void {
   const add = signal<string[]>([]);
   const remove = signal<string[]>([]);
-  const choice = createEnvironmentChoice(current, keys);
-  const existingTags = () => [...new Set(choice.targets().flatMap((env) => flagsIn(env, keys).flatMap((f) => f.tags ?? [])))].sort();
+  const choice = createBulkWrite(current, keys, edit);
+  const existingTags = () => [...new Set(choice.pending().flatMap((env) => choice.flagsIn(env).flatMap((f) => f.tags ?? [])))].sort();
   const subject = counted(keys.length, "flag");
   openDialog({
     title: `Edit the tags of ${subject}`,
@@ -230,15 +200,14 @@ export function editTags(current: string, keys: string[], done: () => void): voi
       </>
     ),
     action: "Save",
-    shows: [],
+    shows: choice.shows,
     act: async () => {
       if (add.value.length + remove.value.length === 0) {
         throw new Error("Enter a tag to add, or choose one to remove.");
       }
-      await choice.save("Tags saved", async (environment, found) => {
-        const request = { environment, keys: found, add: add.value, remove: remove.value };
-        return (await write("FlagService/EditTags", request, `Edit the tags of ${subject}`)).receipt;
-      });
+      await choice.save("Tags saved", (env) =>
+        write("FlagService/EditTags", { ...choice.selectionIn(env), add: add.value, remove: remove.value }, `Edit the tags of ${subject}`),
+      );
       done();
     },
   });

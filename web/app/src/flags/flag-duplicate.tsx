@@ -6,15 +6,25 @@ import { copyOf, uniqueName } from "../shared/flag-edits";
 import { formState } from "../parts/choices";
 import { openDialog, toast } from "../parts/dialog";
 import { TextField } from "../parts/fields";
-import { EnvironmentChoice, type Outcomes, succeeded, summarizeOutcomes, defaultEnvironments, writeInEach } from "../parts/outcomes";
+import {
+  actionOrRetry,
+  EnvironmentChoice,
+  type Outcomes,
+  succeeded,
+  summarizeOutcomes,
+  defaultEnvironments,
+  writeInEach,
+} from "../parts/outcomes";
 import { whyNotAllowed } from "../shared/permissions";
-import { environments, flags, refresh } from "../server/store";
+import { shownFlags } from "../shared/shown-objects";
+import { environments, flags } from "../server/store";
 import { checkKey } from "../shared/values";
-import { createFlag } from "./new-flag";
+import { createFlag, takenKeyError } from "./new-flag";
 
 /** duplicateFlag copies the definition that each selected environment has, with the end dates of its targets. */
 export function duplicateFlag(current: string, source: string): void {
-  const original = (env: string) => flags.value.get(env)?.get(source)?.flag;
+  const shown = new Map(environments.value.map(({ key = "" }) => [key, shownFlags(key, [source])]));
+  const original = (env: string) => shown.get(env)?.value[0]?.flag;
   const options = () =>
     environments.value.map(({ key: env = "" }) => ({ env, unavailable: original(env) ? whyNotAllowed("flag.put", env) : "Not defined" }));
   const available = () => options().flatMap((o) => (o.unavailable ? [] : o.env));
@@ -51,9 +61,9 @@ export function duplicateFlag(current: string, source: string): void {
       </>
     ),
     get action() {
-      return [...outcomes.value.values()].some((o) => o.error) ? "Retry" : "Duplicate";
+      return actionOrRetry("Duplicate", outcomes.value);
     },
-    shows: [],
+    shows: () => form.value.envs.flatMap((env) => shown.get(env) ?? []),
     act: async () => {
       const [key, name] = [form.value.key.trim(), form.value.name.trim()];
       const envs = available().filter((env) => form.value.envs.includes(env));
@@ -62,12 +72,9 @@ export function duplicateFlag(current: string, source: string): void {
         throw new Error("Select at least one environment.");
       }
       // Checked before anything is written, so that a taken key does not leave the copy in only some environments.
-      const remaining = envs.filter((env) => !succeeded(outcomes.value.get(env)));
-      await Promise.all(remaining.map((env) => refresh(env, key)));
-      const taken = remaining.filter((env) => flags.value.get(env)?.has(key));
-      if (taken.length > 0) {
-        const remedy = `${started() ? "Deselect" : "Choose another key, or deselect"} ${taken.length === 1 ? "that environment" : "those environments"}`;
-        throw new Error(`Flag ${key} already exists in ${taken.join(", ")}. ${remedy}.`);
+      const taken = !started() && (await takenKeyError(envs, key));
+      if (taken) {
+        throw new Error(taken);
       }
       await writeInEach(envs, outcomes, (env) => createFlag(env, copyOf(original(env) ?? {}, key, name)));
       const env = envs.includes(current) ? current : envs[0];

@@ -1,23 +1,17 @@
 // The dialog that archives, unarchives or deletes flags in one or several environments.
-import { type Signal, signal } from "@preact/signals";
-import { isUnconfirmed, api } from "../server/api";
-import type { ReceiptJson, WriteOptionsJson } from "../api/hoist/v1/common_pb";
+import { signal } from "@preact/signals";
+import type { WriteOptionsJson } from "../api/hoist/v1/common_pb";
+import type { FlagReceiptJson } from "../api/hoist/v1/flag_pb";
+import { createBulkWrite } from "./bulk-write";
 import { keepDraft } from "./draft";
-import { combineEffects } from "../shared/effect-text";
-import { dependentsOf } from "../shared/flag-edits";
-import { counted, listNames } from "../shared/format";
-import { formatInstant } from "../shared/local-time";
 import { Fact } from "../parts/basics";
-import { errorText, openDialog, toast } from "../parts/dialog";
+import { openDialog } from "../parts/dialog";
 import { TextField } from "../parts/fields";
-import { EnvironmentChoice, type Outcomes, succeeded, summarizeOutcomes, writeInEach } from "../parts/outcomes";
+import { actionOrRetry } from "../parts/outcomes";
 import { PagedNames } from "../parts/paged";
-import { whyNotAllowed } from "../shared/permissions";
 import { describeWarning, warningsOf } from "../server/problems";
-import { shownFlags } from "../shared/shown-objects";
-import { cacheFlag, environments, flags, refresh } from "../server/store";
-import { isProtected, type Proposal, write, type Written } from "../server/write";
-import { effectOf, EnvironmentEffects, usePreview } from "../parts/effect";
+import { isProtected, write } from "../server/write";
+import { EnvironmentEffects, namingFlags } from "../parts/effect";
 
 export type Removal = "archive" | "unarchive" | "delete";
 
@@ -35,105 +29,26 @@ const wording = {
   },
 };
 
-/**
- * affectedKeys returns the flags that the removal would change in an environment. Dependent flags come first, because they block the
- * others.
- */
-function affectedKeys(removal: Removal, env: string, keys: string[]): string[] {
-  const found = keys
-    .flatMap((key) => flags.value.get(env)?.get(key)?.flag ?? [])
-    .filter((f) => removal === "delete" || Boolean(f.archived) !== (removal === "archive"));
-  const active = found.map((f) => ({ ...f, archived: false }));
-  const ranked = found.map(({ key = "" }) => ({ key, dependents: dependentsOf(key, active).length }));
-  return ranked.sort((a, b) => (removal === "unarchive" ? -1 : 1) * (a.dependents - b.dependents)).map((f) => f.key);
-}
-
-const send = (removal: Removal, environment: string, key: string, options: WriteOptionsJson, proposal: Proposal) =>
-  removal === "delete"
-    ? write("FlagService/Delete", { environment, key, write: options }, proposal)
-    : write("FlagService/SetArchived", { environment, key, archived: removal === "archive", write: options }, proposal);
-
-/** The number of flags per environment that get a dry run before the confirmation. */
-const maxChecked = 20;
-
-/** What the dry runs of one environment report. */
-interface Check {
-  results: Written[];
-  /** Applications that use the flags, and reasons why the write would fail. */
-  warnings: string[];
-  /** The number of flags without a successful dry run. */
-  unexamined: number;
-}
-
-/** describeUse returns what the usage counts report about archived flags. Removing those changes no result, so a dry run does not warn. */
-async function describeUse(environment: string, keys: string[]): Promise<string[]> {
-  const { flags: counts = [], bulkReaders = [], coverage } = await api.read("UsageService/List", { environment, keys, include: ["flags"] });
-  const uses = counts.flatMap(({ key, lastUsed, evaluations, applications = [] }) => {
-    const names = listNames([...new Set(applications.map((a) => a.application ?? ""))]) || "applications";
-    const amount = evaluations ? `${counted(Number(evaluations), "evaluation")} in 24 hours, ` : "";
-    return lastUsed ? [`${key} is archived, but is still evaluated by ${names} (${amount}last on ${formatInstant(lastUsed)}).`] : [];
-  });
-  const silent = listNames([...new Set(bulkReaders.flatMap((r) => (r.reportsUsage ? [] : (r.application ?? []))))]);
-  const caveats = [
-    ...(silent ? [`No evaluation was reported, but ${silent} read all flags at once and may not report which they use.`] : []),
-    ...(coverage?.gaps ?? []).map((gap) => `Usage is partial: ${gap.message}`),
-  ];
-  return uses.length > 0 ? uses : caveats;
-}
-
-async function checkRemoval(removal: Removal, env: string, keys: string[]): Promise<Check> {
-  const all = [...(flags.value.get(env)?.values() ?? [])].flatMap((f) => f.flag ?? []);
-  const check = async (key: string): Promise<{ result?: Written; warnings: string[] }> => {
-    const dependents = removal === "unarchive" ? [] : dependentsOf(key, all);
-    const blocking = dependents.filter((other) => !keys.includes(other));
-    if (blocking.length > 0) {
-      const listed = blocking.slice(0, 10).join(", ") + (blocking.length > 10 ? ", …" : "");
-      return { warnings: [`${key} cannot be ${removal}d while other flags depend on it: ${listed}. Remove the dependency first.`] };
-    }
-    if (dependents.length > 0) {
-      return { warnings: [`${key} was not checked for use, because selected flags depend on it.`] }; // its dry run would fail
-    }
-    return send(removal, env, key, { dryRun: true }, "Validation").then(
-      (result) => ({ result, warnings: warningsOf(result.receipt).map(describeWarning) }),
-      (e: unknown) => ({ warnings: [errorText(e)] }),
-    );
-  };
-  const checked = await Promise.all(keys.slice(0, maxChecked).map(check));
-  const archived = removal === "delete" ? all.flatMap((f) => (f.archived && keys.includes(f.key ?? "") ? (f.key ?? []) : [])) : [];
-  const uses =
-    archived.length > 0
-      ? await describeUse(env, archived.slice(0, maxChecked)).catch((e: unknown) => [`Usage is unknown: ${errorText(e)}`])
-      : [];
-  const results = checked.flatMap((c) => c.result ?? []);
-  const unchecked = keys.length > maxChecked ? [`Only the first ${maxChecked} of ${keys.length} flags were checked for use.`] : [];
-  return {
-    results,
-    warnings: [...new Set(checked.flatMap((c) => c.warnings)), ...uses, ...unchecked],
-    unexamined: keys.length - results.length,
-  };
-}
-
-/** asDryRun returns the result that one dry run for all flags would have. It fails if no flag could be examined. */
-function asDryRun({ results, warnings, unexamined }: Check): Written {
-  if (results.length === 0) {
-    throw new Error(warnings[0]);
+/** Usage shows what a dry run reports. The server limits its warnings, so the flags that may be in use are also listed in full. */
+function Usage({ env, checked }: { env: string; checked: FlagReceiptJson | undefined }) {
+  if (!checked) {
+    return null; // the effect below shows that the dry run is pending, or why it has failed
   }
-  const effects = results.flatMap((result) => effectOf(result).effect ?? []);
-  return { proposed: false, receipt: { changed: true, effect: effects.length > 0 ? combineEffects(effects, unexamined) : undefined } };
-}
-
-function Warnings({ env, check }: { env: string; check: () => Promise<Check> }) {
-  const warnings = usePreview(check, []).data?.warnings;
-  if (!warnings) {
-    return <Fact icon="clock">Checking usage in {env}…</Fact>;
-  }
-  return warnings.length === 0 ? (
-    <Fact icon="check">No use was reported in {env} in the last 24 hours.</Fact>
-  ) : (
+  const uses = Object.entries(checked.inUse ?? {}).sort();
+  const warnings = warningsOf(checked.receipt);
+  // Deleting an archived flag changes no result, so its use is no warning.
+  const reasons = warnings.length > 0 ? warnings : uses.slice(0, 10).map(([, message]) => ({ message }));
+  return (
     <>
-      {warnings.map((warning) => (
-        <Fact key={warning} icon="warn">
-          <b>{env}:</b> {warning}
+      {uses.length === 0 && <Fact icon="check">No use was reported in {env} in the last 24 hours.</Fact>}
+      {uses.length > 0 && checked.keys?.[1] && (
+        <Fact icon="warn">
+          <b>May be in use in {env}:</b> {uses.map(([key]) => key).join(", ")}
+        </Fact>
+      )}
+      {reasons.map((reason) => (
+        <Fact key={reason.message} icon="warn">
+          <b>{env}:</b> {describeWarning(reason)}
         </Fact>
       ))}
     </>
@@ -143,88 +58,57 @@ function Warnings({ env, check }: { env: string; check: () => Promise<Check> }) 
 /** removeFlags opens the dialog with the environment current selected. It calls done when all selected environments have succeeded. */
 export function removeFlags(removal: Removal, current: string, keys: string[], done?: () => void): void {
   const words = wording[removal];
+  const [isDeletion, archived] = [removal === "delete", removal === "archive"];
   const subject = keys.length === 1 ? (keys[0] ?? "") : `${keys.length} flags`;
-  const selected = signal([current]);
   const comment = signal("");
-  const outcomes: Signal<Outcomes> = signal(new Map());
-  /** The change request of each environment, which collects all flags, and the flags that it already contains. */
-  const proposals = new Map<string, { receipt: ReceiptJson; keys: string[] }>();
-  const unavailable = (env: string) => {
-    const affected = affectedKeys(removal, env, keys);
-    if (affected.length === 0) {
-      if (!flags.value.has(env)) {
-        return "Loading…";
-      }
-      if (keys.some((key) => flags.value.get(env)?.has(key))) {
-        return removal === "archive" ? "Already archived" : "Not archived";
-      }
-      return "Not defined";
-    }
-    return affected
-      .map((key) => whyNotAllowed(removal === "delete" ? "flag.delete" : "flag.archive", env, flags.value.get(env)?.get(key)?.flag))
-      .find(Boolean);
+  const bulk = createBulkWrite(current, keys, {
+    verb: isDeletion ? "flag.delete" : "flag.archive",
+    done: words.done,
+    only: isDeletion ? undefined : [(flag) => Boolean(flag.archived) !== archived, archived ? "Already archived" : "Not archived"],
+  });
+  /** The last dry run of each environment. */
+  const checks = signal<Record<string, FlagReceiptJson | undefined>>({});
+  /** The dry runs that were on the screen at the last click. A use that is found after a click is not confirmed by it. */
+  let confirmed = checks.value;
+  const send = (env: string, fields: { write: WriteOptionsJson; confirmedKeys?: string[]; baseRevision?: string }) => {
+    const [request, title] = [{ ...bulk.selectionIn(env), ...fields }, `${words.action} ${subject}`];
+    return isDeletion ? write("FlagService/Delete", request, title) : write("FlagService/SetArchived", { ...request, archived }, title);
   };
-  const options = () => environments.value.map(({ key: env = "" }) => ({ env, unavailable: unavailable(env) }));
-  const pending = () =>
-    options()
-      .filter((o) => !o.unavailable && selected.value.includes(o.env) && !succeeded(outcomes.value.get(o.env)))
-      .map((o) => o.env);
-  /** The flags of each environment, as they were when the dialog first checked them or last wrote them. */
-  const shown = new Map([[current, shownFlags(current, keys)]]);
-  const versionOf = (env: string) => `${env} ${keys.map((key) => flags.value.get(env)?.get(key)?.revision).join()}`;
-  const checks = new Map<string, Promise<Check>>();
-  /** The environments for which the dialog has shown a risk, which the next click therefore confirms. */
-  const warned = new Set<string>();
-  const startCheck = async (env: string) => {
-    const result = await checkRemoval(removal, env, affectedKeys(removal, env, keys));
-    if (result.warnings.length > 0) {
-      warned.add(env);
-    }
-    return result;
+  const check = async (env: string) => {
+    const keep = (checked?: FlagReceiptJson) => (checks.value = { ...checks.value, [env]: checked });
+    const checked = await send(env, { write: { dryRun: true } }).catch((e: unknown) => {
+      keep(undefined);
+      throw e;
+    });
+    keep(checked);
+    return keys.length > 1 ? namingFlags(checked) : checked;
   };
-  const check = (env: string) => {
-    shown.set(env, shown.get(env) ?? shownFlags(env, keys));
-    const started = checks.get(versionOf(env)) ?? startCheck(env);
-    checks.set(versionOf(env), started);
-    return started;
-  };
-  /** The environments whose risk was shown before the last click. A warning that arrives after a click is not confirmed by it. */
-  let confirmedEnvs: string[] = [];
-  const removeIn = async (env: string) => {
-    const confirmed = confirmedEnvs.includes(env);
-    for (const key of affectedKeys(removal, env, keys).filter((k) => !proposals.get(env)?.keys.includes(k))) {
-      const open = proposals.get(env);
-      const expectedRevision = shown.get(env)?.value[keys.indexOf(key)]?.revision;
-      const { state, receipt } = await send(
-        removal,
-        env,
-        key,
-        { comment: comment.value.trim(), confirmed, expectedRevision },
-        open ? { replaces: open.receipt.changeId ?? "" } : `${words.action} ${subject}`,
-      ).catch((e: unknown) => {
-        if (isUnconfirmed(e)) {
-          warned.add(env);
-        }
-        throw e;
-      });
-      if (receipt && (open || receipt.changeId)) {
-        proposals.set(env, { receipt: open?.receipt ?? receipt, keys: [...(open?.keys ?? []), key] });
-      } else if (removal === "delete") {
-        keepDraft(env, key, undefined);
-        await refresh(env, key).catch(() => undefined); // the flag is deleted, and the next poll removes it from the cache
-      } else {
-        cacheFlag(env, state);
-      }
+  const remove = async (env: string) => {
+    const confirmedKeys = Object.keys(confirmed[env]?.inUse ?? {});
+    const written = await send(env, { confirmedKeys, baseRevision: bulk.baseRevisionOf(env), write: { comment: comment.value.trim() } });
+    if (isDeletion && !written.proposed) {
+      written.keys?.forEach((key) => keepDraft(env, key, undefined));
     }
-    return proposals.get(env)?.receipt;
+    return written;
   };
   openDialog({
     title: `${words.action} ${subject}?`,
-    effect: () => <EnvironmentEffects envs={pending()} dryRun={async (env) => asDryRun(await check(env))} />,
+    effect: () => (
+      <>
+        {removal !== "unarchive" && (
+          <ul class="facts" aria-label="Usage" aria-live="polite">
+            {bulk.pending().map((env) => (
+              <Usage key={env} env={env} checked={checks.value[env]} />
+            ))}
+          </ul>
+        )}
+        <EnvironmentEffects envs={bulk.pending()} dryRun={check} />
+      </>
+    ),
     text: words.text,
     wide: true,
-    danger: removal === "delete",
-    confirm: removal === "delete" ? subject : undefined,
+    danger: isDeletion,
+    confirm: isDeletion ? subject : undefined,
     more: () => (
       <>
         {keys.length > 1 && (
@@ -232,41 +116,23 @@ export function removeFlags(removal: Removal, current: string, keys: string[], d
             <PagedNames names={keys} pageSize={50} />
           </p>
         )}
-        <EnvironmentChoice
-          options={options()}
-          selected={selected.value}
-          change={(envs) => (selected.value = envs)}
-          outcomes={outcomes.value}
-          done={words.done}
-        />
-        {removal !== "unarchive" && (
-          <ul class="facts" aria-label="Usage" aria-live="polite">
-            {pending().map((env) => (
-              <Warnings key={versionOf(env)} env={env} check={() => check(env)} />
-            ))}
-          </ul>
-        )}
+        {bulk.render()}
         <TextField id="removal-reason" label="Reason" value={comment.value} change={(text) => (comment.value = text)} />
       </>
     ),
     get action() {
-      if ([...outcomes.value.values()].some((o) => o.error)) {
-        return "Retry";
-      }
-      const proposed = pending().filter(isProtected).length;
-      return proposed === 0 ? words.action : proposed === pending().length ? `Propose to ${removal}` : `${words.action} and propose`;
+      const proposed = bulk.pending().filter(isProtected).length;
+      const label =
+        proposed === 0 ? words.action : proposed === bulk.pending().length ? `Propose to ${removal}` : `${words.action} and propose`;
+      return actionOrRetry(label, bulk.outcomes.value);
     },
     shows: () => {
-      confirmedEnvs = [...warned];
-      return pending().flatMap((env) => shown.get(env) ?? []);
+      confirmed = checks.value;
+      return bulk.shows();
     },
     act: async () => {
-      if (pending().length === 0 && ![...outcomes.value.values()].some(succeeded)) {
-        throw new Error("Select at least one environment.");
-      }
-      await writeInEach(pending(), outcomes, (env) => removeIn(env).finally(() => shown.set(env, shownFlags(env, keys))));
+      await bulk.save(`${words.done} ${subject}`, remove);
       done?.();
-      toast.value = { text: summarizeOutcomes(`${words.done} ${subject}`, outcomes.value) };
     },
   });
 }

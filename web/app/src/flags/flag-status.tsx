@@ -9,6 +9,7 @@ import { LoadState } from "../parts/load-state";
 import { StatusLabel } from "./status-label";
 import { loadSubjects, mayWrite, subjectsOf, versionOf } from "../reviews/request-subjects";
 import { rolloutStatus } from "../rollouts/rollout-text";
+import { reviewStatus, stateOf } from "../shared/review-status";
 import { ruleName } from "../shared/served";
 import { environments, flags, reviews, rolloutsOf } from "../server/store";
 import { KilledBy } from "./switch-actions";
@@ -155,20 +156,13 @@ export function Releases({ env, state }: { env: string; state: FlagStateJson }) 
   );
 }
 
-const statuses: Record<string, string> = {
-  APPROVED: "Approved, not yet applied",
-  CHANGES_REQUESTED: "Changes requested",
-  SCHEDULED: "Scheduled",
-};
-
 /** PendingChanges lists the open change requests and promotions that would change a flag, or that promote it from env. */
 export function PendingChanges({ env, flag, besideTimeline }: { env: string; flag: string; besideTimeline?: boolean }) {
   const open = reviews.value.filter((c) => c.kind === "promotion" || (c.environment === env && c.kind !== "review" && mayWrite(c, flag)));
   const loaded = useLoaded(() => loadSubjects(open), env, open.map(versionOf).join());
   const pending = open.filter((c) => {
     const affected = subjectsOf(c);
-    const isInTimeline =
-      besideTimeline && c.environment === env && c.writtenFlags?.includes(flag) && c.status === "SCHEDULED" && !c.blockers;
+    const isInTimeline = besideTimeline && c.environment === env && c.writtenFlags?.includes(flag) && stateOf(c) === "scheduled";
     return !isInTimeline && affected?.flags.includes(flag) && (c.environment === env || affected.source === env);
   });
   return (
@@ -180,7 +174,7 @@ export function PendingChanges({ env, flag, besideTimeline }: { env: string; fla
             <li key={c.id}>
               <Icon name="review" />
               <span>
-                <b>{c.hold ? "Held" : c.blockers?.length ? "Cannot be applied" : (statuses[c.status ?? ""] ?? "Waiting for approval")}:</b>{" "}
+                <b>{reviewStatus(c)}:</b>{" "}
                 <a href={screen({ review: c.id })}>{c.environment === env ? c.title : `${c.title} to ${c.environment}`}</a>, by{" "}
                 {actorName(c.author)}
                 {c.scheduledAt && (

@@ -3,7 +3,6 @@ import { signal } from "@preact/signals";
 import { useMemo, useState } from "preact/hooks";
 import { api } from "../server/api";
 import { navigate, href, query, screen } from "../shared/address";
-import { without } from "./draft";
 import { FirstRun } from "../frame/first-run-loader";
 import { columnsOf, countValues, matcher, type Row, rowsOf, sortRows, statusOf } from "../shared/flag-rows";
 import { counted } from "../shared/format";
@@ -15,6 +14,7 @@ import { LoadState } from "../parts/load-state";
 import { Skeleton } from "../parts/skeleton";
 import { withStorage } from "../shared/preferences";
 import { targetsOf } from "../shared/promotion-paths";
+import { stateOf } from "../shared/review-status";
 import { environment, environments, flags, currentEnv, reviews, rollouts } from "../server/store";
 import { isKillable, kill, unkill, unkillVerb } from "./switch-actions";
 import { differsBetween, FlagTable } from "./flag-table";
@@ -30,6 +30,9 @@ function chooseColumns(envs: string[] | undefined): void {
   withStorage((s) => (envs ? s.setItem(columnsKey, envs.join(" ")) : s.removeItem(columnsKey)));
 }
 
+/** A selection belongs to one environment. It outlasts filters and visits to other screens, so that flags can be collected one by one. */
+const selection = signal({ env: "", keys: new Set<string>() });
+
 const verdictLabels: Record<string, string> = { unused: "Unused", constant: "Constant" };
 
 /** loadStale returns the verdict and the reasons of each stale flag by key, and why unused flags may be missing. */
@@ -41,8 +44,9 @@ async function loadStale(env: string): Promise<{ notes: ReadonlyMap<string, stri
   };
 }
 
-async function flagsMentioning(env: string, key: string, signal: AbortSignal): Promise<ReadonlySet<string>> {
-  return new Set(key ? (await (await import("./mentions")).findMentions(env, key, signal)).flags : []);
+async function flagsMentioning(env: string, key: string, signal: AbortSignal): Promise<{ keys: ReadonlySet<string>; otherCase?: true }> {
+  const found = key ? await (await import("./mentions")).findMentions(env, key, signal) : undefined;
+  return { keys: new Set(found?.flags), otherCase: found?.otherCase };
 }
 
 /** attentionNotes returns, by flag key, why the owner of a flag should look at it. */
@@ -57,7 +61,7 @@ function attentionNotes(env: string): ReadonlyMap<string, string> {
   }
   rollouts.value.get(env)?.forEach((r) => r.needsHuman && add(r.flag, "Rollout waits for an operator"));
   reviews.value
-    .filter((c) => c.environment === env && (c.status !== "SCHEDULED" || c.blockers?.length))
+    .filter((c) => c.environment === env && stateOf(c) !== "scheduled")
     .forEach((c) => c.writtenFlags?.forEach((key) => add(key, `Open request: ${c.title}`)));
   return notes;
 }
@@ -134,78 +138,80 @@ function BulkActions({
   env,
   keys,
   hidden,
+  omitted,
   archived,
   clear,
 }: {
   env: string;
   keys: string[];
   hidden: number;
+  /** The number of selected flags that the actions leave out, because the view does not have them. */
+  omitted: number;
   archived: boolean;
   clear: () => void;
 }) {
   const bulk = () => import("./flag-bulk");
   const states = flags.value.get(env);
-  const killable = keys.filter((key) => isKillable(states?.get(key)?.flag));
   const killed = keys.filter((key) => states?.get(key)?.killed);
   return (
     <div class="bulk-actions" role="group" aria-label="Selected flags">
       <b role="status">
         {keys.length.toLocaleString("en")} selected{hidden > 0 && `, ${hidden.toLocaleString("en")} hidden by the filter`}
+        {omitted > 0 && `, ${omitted.toLocaleString("en")} more outside this status`}
       </b>
-      {killable.length > 0 && (
-        <ActionButton
-          verb="flag.kill"
-          env={env}
-          class="btn danger"
-          onClick={() => kill(env, killable, { skipped: without(keys, killable), done: clear })}
-        >
-          Kill
-        </ActionButton>
-      )}
-      {killed.length > 0 && (
-        <ActionButton verb={unkillVerb(env)} env={env} onClick={() => unkill(env, killed, { done: clear })}>
-          Unkill
-        </ActionButton>
-      )}
-      {!archived &&
-        [true, false].map((on) => (
-          <ActionButton
-            key={String(on)}
-            verb={on ? "flag.enable" : "flag.disable"}
-            env={env}
-            onClick={() => onDemand(async () => (await bulk()).switchFlags(env, keys, on, clear))}
-          >
-            Turn {on ? "on" : "off"}
+      {keys.length > 0 && (
+        <>
+          {keys.some((key) => isKillable(states?.get(key)?.flag)) && (
+            <ActionButton verb="flag.kill" env={env} class="btn danger" onClick={() => kill(env, keys, clear)}>
+              Kill
+            </ActionButton>
+          )}
+          {killed.length > 0 && (
+            <ActionButton verb={unkillVerb(env)} env={env} onClick={() => unkill(env, killed, clear)}>
+              Unkill
+            </ActionButton>
+          )}
+          {!archived &&
+            [true, false].map((on) => (
+              <ActionButton
+                key={String(on)}
+                verb={on ? "flag.enable" : "flag.disable"}
+                env={env}
+                onClick={() => onDemand(async () => (await bulk()).switchFlags(env, keys, on, clear))}
+              >
+                Turn {on ? "on" : "off"}
+              </ActionButton>
+            ))}
+          <ActionButton verb="flag.put" env={env} onClick={() => onDemand(async () => (await bulk()).editTags(env, keys, clear))}>
+            Edit tags
           </ActionButton>
-        ))}
-      <ActionButton verb="flag.put" env={env} onClick={() => onDemand(async () => (await bulk()).editTags(env, keys, clear))}>
-        Edit tags
-      </ActionButton>
-      <ActionButton verb="flag.put" env={env} onClick={() => onDemand(async () => (await bulk()).changeOwner(env, keys, clear))}>
-        Change owner
-      </ActionButton>
-      {!archived && targetsOf(environments.value, env).length > 0 && (
-        <button class="btn" type="button" onClick={() => onDemand(async () => (await bulk()).promoteFlags(env, keys, clear))}>
-          Promote
-        </button>
-      )}
-      <ActionButton
-        verb="flag.archive"
-        env={env}
-        onClick={() =>
-          onDemand(async () => (await import("./flag-removal")).removeFlags(archived ? "unarchive" : "archive", env, keys, clear))
-        }
-      >
-        {archived ? "Unarchive" : "Archive"} {counted(keys.length, "flag")}
-      </ActionButton>
-      {archived && (
-        <ActionButton
-          verb="flag.delete"
-          env={env}
-          onClick={() => onDemand(async () => (await import("./flag-removal")).removeFlags("delete", env, keys, clear))}
-        >
-          Delete
-        </ActionButton>
+          <ActionButton verb="flag.put" env={env} onClick={() => onDemand(async () => (await bulk()).changeOwner(env, keys, clear))}>
+            Change owner
+          </ActionButton>
+          {!archived && targetsOf(environments.value, env).length > 0 && (
+            <button class="btn" type="button" onClick={() => onDemand(async () => (await bulk()).promoteFlags(env, keys, clear))}>
+              Promote
+            </button>
+          )}
+          <ActionButton
+            verb="flag.archive"
+            env={env}
+            onClick={() =>
+              onDemand(async () => (await import("./flag-removal")).removeFlags(archived ? "unarchive" : "archive", env, keys, clear))
+            }
+          >
+            {archived ? "Unarchive" : "Archive"} {counted(keys.length, "flag")}
+          </ActionButton>
+          {archived && (
+            <ActionButton
+              verb="flag.delete"
+              env={env}
+              onClick={() => onDemand(async () => (await import("./flag-removal")).removeFlags("delete", env, keys, clear))}
+            >
+              Delete
+            </ActionButton>
+          )}
+        </>
       )}
       <button class="btn quiet" type="button" onClick={clear}>
         Clear
@@ -260,7 +266,7 @@ export function Flags() {
   const [filtersOpen, setFiltersOpen] = useState(Boolean(tag || owner || only)); // only a phone folds them
   const view = views.find((v) => v.name === only) ?? views[0];
   const mentions = usePreview((abort) => flagsMentioning(env, text.trim(), abort), [env, text.trim()]);
-  const mentioning = mentions.pending || !mentions.data?.size ? undefined : mentions.data;
+  const mentioning = mentions.pending || !mentions.data?.keys.size ? undefined : mentions.data.keys;
   // Each filter counts the rows that pass all the other filters.
   const { keys, lines, tags, owners, viewCounts } = useMemo(() => {
     const matches = matcher(text);
@@ -279,13 +285,11 @@ export function Flags() {
     };
   }, [view, text, tag, owner, sort, mentioning]);
 
-  // A selection belongs to one environment, and outlasts the filters, so that flags can be collected one search at a time.
-  const [selection, setSelection] = useState({ env, keys: new Set<string>() });
-  const selected = selection.env === env ? selection.keys : new Set<string>();
+  const selected = selection.value.env === env ? selection.value.keys : new Set<string>();
   const select = (changed: string[], on: boolean) => {
     const next = new Set(selected);
     changed.forEach((key) => (on ? next.add(key) : next.delete(key)));
-    setSelection({ env, keys: next });
+    selection.value = { env, keys: next };
   };
   const visible = keys.filter((key) => selected.has(key));
   const picked = [...new Set([...visible, ...(view?.rows ?? []).flatMap(({ key }) => (selected.has(key) ? key : []))])];
@@ -384,13 +388,14 @@ export function Flags() {
             .
           </p>
         )}
-        {picked.length > 0 && (
+        {selected.size > 0 && (
           <BulkActions
             env={env}
             keys={picked}
+            omitted={selected.size - picked.length}
             hidden={picked.length - visible.length}
             archived={view?.name === "archived"}
-            clear={() => setSelection({ env, keys: new Set() })}
+            clear={() => (selection.value = { env, keys: new Set() })}
           />
         )}
         {view?.name === "stale" && stale.error && <LoadState of={stale} what="stale flags" />}
@@ -402,7 +407,8 @@ export function Flags() {
           ))}
         {mentioning && keys.some((key) => mentioning.has(key)) && (
           <p class="small muted">
-            Includes the flags whose targets, rules or segments list “{text.trim()}” in {env}.
+            Includes the flags whose targets, rules or segments list “{text.trim()}” in {env}
+            {mentions.data?.otherCase && ", but only in another case"}.
           </p>
         )}
         {mentions.error && <p class="small muted">Targets and rules could not be searched: {mentions.error}</p>}

@@ -13,10 +13,18 @@ import { Advanced, Icon } from "../parts/basics";
 import { SelectField } from "../parts/choices";
 import { errorText, openDialog, toast } from "../parts/dialog";
 import { ErrorMessage, TextField } from "../parts/fields";
-import { defaultEnvironments, EnvironmentChoice, type Outcomes, succeeded, summarizeOutcomes, writeInEach } from "../parts/outcomes";
+import {
+  actionOrRetry,
+  defaultEnvironments,
+  EnvironmentChoice,
+  type Outcomes,
+  succeeded,
+  summarizeOutcomes,
+  writeInEach,
+} from "../parts/outcomes";
 import { whyNotAllowed } from "../shared/permissions";
 import { messageAt } from "../server/problems";
-import { cacheFlag, environments, flags, loadReviews, self } from "../server/store";
+import { cacheFlag, environments, flags, loadReviews, refresh, self } from "../server/store";
 import { checkKey, parseValue } from "../shared/values";
 import { AutoApplyChoice } from "../parts/auto-apply";
 import { canApplyOnApproval, dryRun, isProtected, launchesNeedApproval, showProposal, write } from "../server/write";
@@ -274,16 +282,20 @@ export async function createFlag(env: string, flag: FlagJson, { request }: { req
   }
 }
 
+/** takenKeyError returns why a key cannot be created in all of the environments, or "". It reads them again, because the cache may lag. */
+export async function takenKeyError(envs: string[], key: string): Promise<string> {
+  await Promise.all(envs.map((env) => refresh(env, key)));
+  const taken = envs.filter((env) => flags.value.get(env)?.has(key));
+  const those = taken.length === 1 ? "that environment" : "those environments";
+  return taken.length > 0 ? `Flag ${key} already exists in ${taken.join(", ")}. Choose another key, or deselect ${those}.` : "";
+}
+
 /** findProblems validates the form before anything is written, so that a mistake does not leave the flag in only some environments. */
 async function findProblems(form: Form, envs: string[]): Promise<ProblemJson[]> {
   const { flag, problems } = parseForm(form);
-  const taken = envs.filter((env) => flags.value.get(env)?.has(flag.key ?? ""));
-  if (taken.length > 0) {
-    const those = taken.length === 1 ? "that environment" : "those environments";
-    problems.push({
-      field: "/key",
-      message: `Flag ${flag.key} already exists in ${taken.join(", ")}. Choose another key, or deselect ${those}.`,
-    });
+  const message = !messageAt(problems, "/key") && (await takenKeyError(envs, flag.key ?? ""));
+  if (message) {
+    problems.push({ field: "/key", message });
   }
   return problems.length > 0 ? problems : validateFlag(envs[0] ?? "", flag);
 }
@@ -421,7 +433,7 @@ export function newFlag(current: string): void {
       </>
     ),
     get action() {
-      return [...outcomes.value.values()].some((o) => o.error) ? "Retry" : "Create";
+      return actionOrRetry("Create", outcomes.value);
     },
     shows: [],
     act: async () => {

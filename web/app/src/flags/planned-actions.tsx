@@ -26,7 +26,7 @@ type ScheduleMethod = keyof typeof wording;
 
 export function confirmScheduleAction(
   method: ScheduleMethod,
-  { env, flag }: FlagEditor,
+  { env, flag }: Pick<FlagEditor, "env" | "flag">,
   { what, review, schedules = [] }: PlannedChange,
 ): void {
   const isRunning = method === "Delete" && schedules.some((s) => s.status === "active");

@@ -13,8 +13,8 @@ test("plannedChanges gives schedules and requests one form, and says which will 
   ];
   const requests = [
     { id: "a", title: "Launch", status: "SCHEDULED", scheduledAt: day(3) },
-    { id: "b", title: "Proposed", status: "PENDING", startAt: day(2) },
-    { id: "c", title: "Conflicting", status: "SCHEDULED", scheduledAt: day(1), blockers: [{ code: "CONFLICT" }] },
+    { id: "b", title: "Proposed", status: "PENDING", startAt: day(2), progress: { state: "awaiting-approval" } },
+    { id: "c", title: "Conflicting", status: "SCHEDULED", scheduledAt: day(1), progress: { state: "blocked" } },
     { id: "d", title: "Undated", status: "PENDING" },
   ];
   assert.deepEqual(

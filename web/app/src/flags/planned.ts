@@ -3,7 +3,7 @@ import type { ChangeJson } from "../api/hoist/v1/change_pb";
 import type { FlagJson } from "../api/hoist/v1/flag_pb";
 import type { FreezeJson } from "../api/hoist/v1/rollout_pb";
 import type { ScheduleJson } from "../api/hoist/v1/schedule_pb";
-import { isBlocked, startsLater, waitsForFreeze } from "../shared/review-status";
+import { startsLater, stateOf } from "../shared/review-status";
 import { percent, ruleName, valueText } from "../shared/served";
 import { listNames } from "../shared/format";
 import { formatInstant, localZone } from "../shared/local-time";
@@ -53,6 +53,14 @@ export function describeSchedule(s: ScheduleJson, flag?: FlagJson, quote = ""): 
 export const notApproved = "not approved";
 
 const scheduleObstacles: Record<string, string> = { paused: "paused", held: "held" };
+
+const requestObstacles: Record<string, string> = {
+  held: "held",
+  blocked: "blocked",
+  returned: notApproved,
+  "awaiting-approval": notApproved,
+  ready: notApproved, // only its last approval would have scheduled it
+};
 
 const dayNames = ["Monday", "Tuesday", "Wednesday", "Thursday", "Friday", "Saturday", "Sunday"];
 
@@ -118,19 +126,18 @@ function plannedSchedules(schedules: ScheduleJson[], flag: FlagJson | undefined,
 }
 
 function plannedRequest(c: ChangeJson): PlannedChange[] {
-  const isScheduled = c.status === "SCHEDULED";
   const change = {
     causes: [`${c.kind === "promotion" ? "promotion" : "change"}/${c.id}`],
     at: c.scheduledAt ?? c.startAt,
     what: (c.title ?? "").replaceAll("`", "'"),
     flags: c.writtenFlags ?? [],
-    isFrozen: waitsForFreeze(c),
+    isFrozen: stateOf(c) === "frozen",
     review: c.id,
     heldBy: c.hold?.reason,
-    obstacle: c.hold ? "held" : isBlocked(c) && !waitsForFreeze(c) ? "blocked" : isScheduled ? undefined : notApproved,
+    obstacle: requestObstacles[stateOf(c)],
     notice: c.notice,
   };
-  return isScheduled || c.hold || startsLater(c) ? [change] : [];
+  return c.status === "SCHEDULED" || c.hold || startsLater(c) ? [change] : [];
 }
 
 /** plannedChanges returns the planned changes among the schedules and the open requests of one flag, the earliest first. */

@@ -14,14 +14,14 @@ import { endOf } from "../segments/segment-end-date";
 
 /** editScheduleEnd replaces the schedules of a change with copies that have another end. The server continues them without a gap. */
 export async function editScheduleEnd(environment: string, [first = {}]: ScheduleJson[]): Promise<void> {
-  const { id, flag, end, metadata: { group } = {} } = first;
+  const { id, flag, end, timezone, metadata: { group } = {} } = first;
   // The timeline omits a daily end that has no run left, but a later end gives it further runs.
   const { schedules: all = [] } = await api.read("ScheduleService/List", { environment, flag });
   const schedules = all
     .filter((s) => (group ? s.metadata?.group === group : s.id === id))
     .sort((a, b) => (a.id ?? "").localeCompare(b.id ?? "", "en", { numeric: true }));
   const shown = shownSchedules(environment, schedules);
-  const typed = signal(toLocalInput(end) || weekAfter(""));
+  const typed = signal(toLocalInput(end, timezone) || weekAfter(""));
   const request = () => ({
     schedules: shown.value.map((s) => ({ ...withControls(s), end: endOf(typed.value) })),
     replaces: schedules.map((s) => s.id ?? ""),
@@ -29,7 +29,7 @@ export async function editScheduleEnd(environment: string, [first = {}]: Schedul
   openDialog({
     title: `Change the end for ${flag}`,
     effect: () =>
-      typed.value === toLocalInput(end) ? (
+      typed.value === toLocalInput(end, timezone) ? (
         <p class="previewed muted">Choose another end to see the effect.</p>
       ) : (
         <WriteEffect dryRun={async () => dryRun("ScheduleService/Create", request())} inputs={[typed.value]} />

@@ -4,11 +4,11 @@ import type { ProblemJson, ReceiptJson } from "../api/hoist/v1/common_pb";
 import type { FlagJson, FlagStateJson } from "../api/hoist/v1/flag_pb";
 import { counted } from "../shared/format";
 import { actorName, Fact, Icon, When } from "../parts/basics";
-import { causeText, openDialog } from "../parts/dialog";
+import { causeText, openDialog, toast } from "../parts/dialog";
 import { LoadState } from "../parts/load-state";
 import { PagedNames } from "../parts/paged";
 import { ResumeChoice } from "./resume-choice";
-import { plannedChangesOf, PlannedList } from "./planned-labels";
+import { allPlannedChanges, plannedChangesOf, PlannedList } from "./planned-labels";
 import { asSentence, describeWarning, warningsOf } from "../server/problems";
 import { actionLabel, riskOf } from "../shared/risk";
 import { namingFlags, WriteEffect } from "../parts/effect";
@@ -18,7 +18,8 @@ import { cacheFlag, flags, staleSeconds } from "../server/store";
 import { dryRun, isProtected, reportWrite, write } from "../server/write";
 import { missingRole } from "../shared/permissions";
 import { ActionButton } from "../parts/act";
-import { api, ApiError } from "../server/api";
+import { api, ApiError, isTransient, mayHaveApplied } from "../server/api";
+import { without } from "./draft";
 import { useLoaded } from "../server/loaded";
 
 /** Write identifies a write whose delivery is followed. keys are the flags that it changed. */
@@ -78,46 +79,53 @@ const subjectOf = (keys: string[]) => (keys.length === 1 ? keys.join() : counted
 /** isKillable reports whether a list offers to kill a flag. */
 export const isKillable = (flag: FlagJson | undefined): boolean => Boolean(flag && !flag.archived && flag.kind !== "config");
 
-interface BulkOptions {
-  /** The selected flags that the action omits. */
-  skipped?: string[];
-  done?: () => void;
+/** SelectedFlags names the flags of a write that has several. */
+const SelectedFlags = ({ keys }: { keys: string[] }) =>
+  keys.length > 1 ? (
+    <p>
+      This is one write: <PagedNames names={keys} pageSize={10} />
+    </p>
+  ) : null;
+
+/** describeSkipped names the flags that a kill skips, grouped by the server's reasons. It returns "" if there are none. */
+function describeSkipped(skipped: Record<string, string> = {}): string {
+  const keysWith = (reason: string) => Object.keys(skipped).filter((key) => skipped[key] === reason);
+  const groups = [...new Set(Object.values(skipped))].map((reason) => `${keysWith(reason).sort().join(", ")} (${reason})`);
+  return groups.length > 0 ? `Not killed: ${groups.sort().join("; ")}.` : "";
 }
 
-/** SelectedFlags names the flags of a write that has several, and those that it skips. */
-const SelectedFlags = ({ keys, skipped = [] }: { keys: string[] } & BulkOptions) => (
-  <>
-    {keys.length > 1 && (
-      <p>
-        This is one write: <PagedNames names={keys} pageSize={10} />
-      </p>
-    )}
-    {skipped.length > 0 && (
-      <p class="note loud">
-        <Icon name="warn" />
-        <span>
-          Not killed, because they are configs or are not defined here: <PagedNames names={skipped} pageSize={10} />
-        </span>
-      </p>
-    )}
-  </>
-);
-
-/** kill kills the flags atomically. It never waits for the effect, and works if the effect cannot be computed. */
-export function kill(env: string, keys: string[], { skipped, done }: BulkOptions = {}): void {
-  const request = selectionOf(env, keys);
-  const preview = () => dryRun("FlagService/Kill", request).then((written) => (keys.length > 1 ? namingFlags(written) : written));
+/** kill kills all of the flags that can be killed in one write. It never waits for the effect, and works without it. */
+export function kill(env: string, keys: string[], done?: () => void): void {
+  const [request, isBulk] = [selectionOf(env, keys), keys.length > 1];
+  const skipped = signal<Record<string, string>>({});
+  const killable = () => without(keys, Object.keys(skipped.value));
+  const preview = async () => {
+    const written = await dryRun("FlagService/Kill", { ...request, skipUnkillable: isBulk || undefined });
+    skipped.value = written.skipped ?? {};
+    return isBulk ? namingFlags(written) : written;
+  };
   openDialog({
     title: `Kill ${subjectOf(keys)}?`,
-    effect: () => !staleSeconds.value && <WriteEffect dryRun={preview} />,
+    effect: () => (
+      <>
+        {killable().length < keys.length && (
+          <p class="note loud">
+            <Icon name="warn" />
+            <span>{describeSkipped(skipped.value)}</span>
+          </p>
+        )}
+        {!staleSeconds.value && <WriteEffect dryRun={preview} />}
+      </>
+    ),
+    wide: isBulk,
     get text() {
       return staleSeconds.value
         ? "This server cannot reach enough other servers, so the kill may fail."
-        : `This takes effect in ${env} immediately, and needs no approval. It aborts ${keys.length > 1 ? "each" : "the"} flag's rollouts and holds its planned raises.`;
+        : `This takes effect in ${env} immediately, and needs no approval. It aborts ${isBulk ? "each" : "the"} flag's rollouts and holds its planned raises.`;
     },
     more: () => (
       <>
-        <SelectedFlags keys={keys} skipped={skipped} />
+        <SelectedFlags keys={killable()} />
         <DuringKill env={env} keys={keys} />
       </>
     ),
@@ -129,9 +137,19 @@ export function kill(env: string, keys: string[], { skipped, done }: BulkOptions
     describeFailure: describeFailedKill,
     shows: "stop",
     act: async (reason) => {
-      const { state, receipt } = await write("FlagService/Kill", { ...request, reason, write: { comment: reason } });
-      cacheFlag(env, state);
-      trackKill(env, keys, receipt);
+      const send = (skipUnkillable?: true) => write("FlagService/Kill", { ...request, reason, skipUnkillable, write: { comment: reason } });
+      // During an upgrade, an older server would reject the option, so only a kill that needs it has it.
+      const killed = await send().catch((e: unknown) => {
+        if (!isBulk || isTransient(e) || mayHaveApplied(e)) {
+          throw e;
+        }
+        return send(true);
+      });
+      cacheFlag(env, killed.state);
+      trackKill(env, killed.keys ?? keys, killed.receipt);
+      if (killed.skipped) {
+        toast.value = { harm: true, text: describeSkipped(killed.skipped) };
+      }
       done?.();
     },
   });
@@ -192,9 +210,10 @@ export function AfterUnkill({ env, flag }: { env: string; flag: string }) {
   );
 }
 
-/** AfterBulkUnkill is AfterUnkill for several flags. Their planned changes are on their own screens. */
+/** AfterBulkUnkill is AfterUnkill for several flags. Of their planned changes, it lists those that are held. */
 function AfterBulkUnkill({ env, keys, severalKills }: { env: string; keys: string[]; severalKills: ProblemJson[] }) {
   const edited = keys.filter((key) => editedDuringKill(env, key));
+  const held = allPlannedChanges(env).filter((plan) => plan.heldBy && plan.flags.some((key) => keys.includes(key)));
   return (
     <>
       <SelectedFlags keys={keys} />
@@ -215,6 +234,7 @@ function AfterBulkUnkill({ env, keys, severalKills }: { env: string; keys: strin
           </span>
         </p>
       )}
+      <PlannedList changes={held} withFlags />
       <AbortedRollouts env={env} keys={keys} />
     </>
   );
@@ -224,7 +244,7 @@ function AfterBulkUnkill({ env, keys, severalKills }: { env: string; keys: strin
 export const unkillVerb = (env: string) => (missingRole("flag.unkill", env) ? "flag.put" : "flag.unkill");
 
 /** unkill ends the kills of the flags in one write or one change request. */
-export function unkill(env: string, keys: string[], { done }: BulkOptions = {}): void {
+export function unkill(env: string, keys: string[], done?: () => void): void {
   const [request, subject, isBulk] = [selectionOf(env, keys), subjectOf(keys), keys.length > 1];
   const needsOperator = unkillVerb(env) === "flag.put";
   const proposes = needsOperator || isProtected(env);

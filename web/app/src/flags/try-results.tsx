@@ -91,7 +91,7 @@ export function ResultsByFlag({ evaluations, states, missingNames, user }: Props
                   <a href={screen({ flag: key })}>{key}</a>
                 </th>
                 <td>
-                  <Variant name={flag.kind === "config" ? abbreviated(valueText(evaluation.value)) || '""' : evaluation.variant} />
+                  <Variant name={flag.kind === "config" ? abbreviated(valueText(evaluation.value), 40) || '""' : evaluation.variant} />
                   {missing && ` without ${missing}`}
                 </td>
                 <td class="muted">{describeReason(evaluation, flag, user)}</td>

@@ -160,19 +160,18 @@ export function useExplanation(key: string, state: FlagStateJson | undefined) {
   return { ...evaluation, futureTime, setFutureTime };
 }
 
+const bucketPercent = (hash = 0) => `${((100 * hash) / 2 ** 32).toFixed(1)}\u00a0%`;
+
 /** describeOutcome describes why a rule did or did not match. It returns undefined for a rule that was not evaluated. */
 export function describeOutcome(step: ExplainStepJson | undefined): { text: string; decides: boolean } | undefined {
   if (!step || step.outcome === "not-reached" || step.outcome === "skipped") {
     return undefined;
   }
   if (step.outcome === "match") {
-    const at = step.bucket && (100 * (step.bucket.hash ?? 0)) / 2 ** 32;
+    const { bucket } = step;
     return {
       decides: true,
-      text:
-        at === undefined
-          ? "Matches"
-          : `Matches: the bucket of ${step.bucket?.key} is at ${at.toFixed(1)}\u00a0%, which serves ${step.bucket?.variant}`,
+      text: bucket ? `Matches: the bucket of ${bucket.key} is at ${bucketPercent(bucket.hash)}, which serves ${bucket.variant}` : "Matches",
     };
   }
   const failed = step.clauses?.find((c) => !c.result);
@@ -298,6 +297,7 @@ export function TryPanel({
 }) {
   const result = answer?.evaluation;
   const missing = result && missingNames(result, flag);
+  const bucket = answer?.steps?.filter((s) => s.bucket && s.outcome !== "not-reached").at(-1)?.bucket;
   const unmet = answer?.steps?.find((s) => s.kind === "prerequisite" && s.outcome === "no-match");
   return (
     <div class="panel stack">
@@ -323,12 +323,17 @@ export function TryPanel({
             ) : (
               <span class="small">{describeReason(result, flag, answer.at ? "" : evaluatedKey.value)}</span>
             )}
+            {bucket && (
+              <span class="small">
+                The bucket of {bucket.key} is at {bucketPercent(bucket.hash)}.
+              </span>
+            )}
             {missing && <b class="small">Enter {missing} above. hoist does not look up attributes by the key.</b>}
             {answer.forecast && <Forecast of={answer.forecast} />}
             {edited && <span class="small muted">This is the saved flag, without your draft.</span>}
           </>
         ) : (
-          error && <span class="muted">{error}</span>
+          error && <span class="muted">{flag.archived ? "The flag is archived, so every user gets the default in your code." : error}</span>
         )}
       </div>
       {(result || futureTime) && (

@@ -50,6 +50,7 @@ function ConcurrentEdit({ env, draft, state }: { env: string; draft: Draft; stat
     <MergeNotice
       key={state.revision}
       headline={`${who || "Another user"} changed this flag`}
+      isRequest={Boolean(draft.request)}
       changes={changes}
       draft={draft.flag}
       merge={(keepStored) => mergeFlag(env, draft.base.flag ?? {}, draft.flag, state.flag ?? {}, keepStored)}

@@ -2,7 +2,7 @@
 import type { ComponentChildren } from "preact";
 import { useEffect, useRef } from "preact/hooks";
 import { navigate, href, query, screen } from "../shared/address";
-import { token } from "../server/api";
+import { otherUser, shownUser, token } from "../server/api";
 import { inboxCount, openRollbacks } from "../reviews/inbox";
 import { actorName, Avatar, formatSpan, Icon, IconButton, type IconName } from "../parts/basics";
 import { errorText, toast } from "../parts/dialog";
@@ -222,6 +222,21 @@ function Banner() {
   ) : null;
 }
 
+/** OtherUser does not switch by itself, because the user may still want to sign in again and finish a draft. */
+const OtherUser = () =>
+  otherUser.value ? (
+    <div class="note loud" role="alert">
+      <Icon name="person" />
+      <div>
+        <b>Another tab has signed in as {otherUser.value}.</b> This tab saves nothing until {shownUser.value} signs in again, and keeps that
+        user's drafts. A kill still works, and is recorded under {otherUser.value}.{" "}
+        <button class="link" type="button" onClick={() => location.reload()}>
+          Continue as {otherUser.value}
+        </button>
+      </div>
+    </div>
+  ) : null;
+
 /** MissingEnvironment replaces the screen, so that no user acts on another environment than the one that a link names. */
 function MissingEnvironment({ name }: { name: string }) {
   return (
@@ -279,6 +294,7 @@ export function Frame({ children }: { children: ComponentChildren }) {
       </nav>
       <main id="main" tabIndex={-1}>
         <Banner />
+        <OtherUser />
         <KillBanner />
         <TabsOfEntry.Provider value={<Tabs />}>
           {missing && !globalScreens.includes(currentScreenName()) ? <MissingEnvironment name={missing} /> : children}

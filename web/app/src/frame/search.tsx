@@ -85,9 +85,9 @@ function useRemote(env: string, wanted: string): { results: Candidate[]; failed:
 }
 
 async function mentionResults(env: string, key: string, signal: AbortSignal): Promise<Result[]> {
-  const { flags, segments } = await (await import("../flags/mentions")).findMentions(env, key, signal);
+  const { flags, segments, otherCase } = await (await import("../flags/mentions")).findMentions(env, key, signal);
   const result = (kind: string, label = "") => ({
-    kind: `${kind} that lists ${key} in ${env}`,
+    kind: `${kind} that lists ${key}${otherCase ? " in another case" : ""} in ${env}`,
     label,
     href: screen({ env, [kind]: label }),
   });
@@ -98,7 +98,7 @@ async function mentionResults(env: string, key: string, signal: AbortSignal): Pr
  * useMentions returns the flags and segments of all environments that list a key, those of env first. It waits for a pause in typing,
  * because the server reads every segment.
  */
-function useMentions(env: string, key: string): { results: Result[]; failed: boolean } {
+function useMentions(env: string, key: string): { results: Result[]; failed?: boolean; pending?: true } {
   const [found, setFound] = useState({ env, key, results: [] as Result[], failed: false });
   useEffect(() => {
     const request = new AbortController();
@@ -115,7 +115,7 @@ function useMentions(env: string, key: string): { results: Result[]; failed: boo
       clearTimeout(timer);
     };
   }, [env, key]);
-  return found.env === env && found.key === key ? found : { results: [], failed: false };
+  return found.env === env && found.key === key ? found : { results: [], pending: true };
 }
 
 function localCandidates(env: string): Candidate[] {
@@ -201,6 +201,11 @@ export function Search() {
             </li>
           ))}
         </ul>
+        {mentions.pending && (
+          <p class="muted small" role="status">
+            Searching targets and segments…
+          </p>
+        )}
         {(remote.failed || mentions.failed) && <p class="muted small">Segments, experiments and targets could not be searched.</p>}
       </div>
     </div>

@@ -2,6 +2,7 @@
 import { useEffect, useLayoutEffect, useMemo, useState } from "preact/hooks";
 import { isTransient } from "../server/api";
 import type { EffectJson, ProblemJson } from "../api/hoist/v1/common_pb";
+import type { FlagReceiptJson } from "../api/hoist/v1/flag_pb";
 import { arrangeEffect, type EffectLayout, withFlagNames } from "../shared/effect-text";
 import { AutoApplyChoice } from "./auto-apply";
 import { CodeText, Icon } from "./basics";
@@ -118,6 +119,8 @@ interface Outcome {
   effect?: EffectJson;
   warningDetails?: ProblemJson[];
   offersAutoApply?: boolean;
+  /** The keys of the flags that the write removes although they may be in use. */
+  inUse?: string[];
 }
 
 /** PreviewedEffect shows the effect of a write that has not been sent yet, or why there is none. */
@@ -138,8 +141,8 @@ export function PreviewedEffect({ of: { data, error, pending }, narrow }: { of: 
 }
 
 /** effectOf returns the effect that a dry run reports. */
-export const effectOf = ({ receipt, offersAutoApply }: Written): Outcome =>
-  receipt?.changed ? { ...receipt, offersAutoApply } : { effect: { summary: "Nothing changes." } };
+export const effectOf = ({ receipt, offersAutoApply, inUse = {} }: Written & Pick<FlagReceiptJson, "inUse">): Outcome =>
+  receipt?.changed ? { ...receipt, offersAutoApply, inUse: Object.keys(inUse).sort() } : { effect: { summary: "Nothing changes." } };
 
 /** namingFlags makes each row of a dry run's effect name its flag. */
 export const namingFlags = ({ receipt, ...written }: Written): Written => ({
@@ -164,11 +167,12 @@ function shownEffect(data: Outcome, load: () => Promise<Outcome>) {
             return { error: errorText(e) };
           },
         ),
-      essence: ({ data: { effect, warningDetails } = {}, error }) => [
+      essence: ({ data: { effect, warningDetails, inUse } = {}, error }) => [
         Boolean(error),
         effect?.rows?.map(({ flag, who, before, after }) => [flag, who, before, after]),
         effect?.stoppedRequests,
         failedBefore(warningDetails).length,
+        inUse,
       ],
       events: (before, after) =>
         [...new Set([...targetsOf(before.data), ...targetsOf(after.data)])].map((target) => ({
@@ -202,6 +206,19 @@ export function ConfirmedEffect({ load, inputs }: { load: () => Promise<Outcome>
 /** WriteEffect shows the effect that a dry run reports. It repeats the dry run whenever one of the inputs changes. */
 export function WriteEffect({ dryRun, inputs = [] }: { dryRun: () => Promise<Written>; inputs?: unknown[] }) {
   return <ConfirmedEffect load={async () => effectOf(await dryRun())} inputs={inputs} />;
+}
+
+/** moveEffectOf returns the effect of a dry run. An action that edits no flag and no override, such as the pause of a rollout, has none. */
+export function moveEffectOf(written: Written) {
+  const { changed, effect, items } = written.receipt ?? {};
+  return changed && !effect && !items && !written.proposed
+    ? { effect: { summary: "What users get does not change now." } }
+    : effectOf(written);
+}
+
+/** MoveEffect shows the effect that a dry run reports. The confirm button never waits for it. */
+export function MoveEffect({ dryRun, inputs = [] }: { dryRun: () => Promise<Written>; inputs?: unknown[] }) {
+  return <ConfirmedEffect load={async () => moveEffectOf(await dryRun())} inputs={inputs} />;
 }
 
 /** EnvironmentEffects shows the effect of a write in each of the selected environments. */

@@ -16,6 +16,10 @@ export type Outcomes = ReadonlyMap<string, Outcome>;
 
 export const succeeded = (outcome: Outcome | undefined): boolean => outcome !== undefined && !outcome.error;
 
+/** actionOrRetry returns the label of a dialog's button, which is Retry once a write has failed. */
+export const actionOrRetry = (action: string, outcomes: Outcomes): string =>
+  [...outcomes.values()].some((o) => o.error) ? "Retry" : action;
+
 /** writeInEach writes in every environment that has not succeeded yet, and throws if any fails. Call it again to retry those. */
 export async function writeInEach(
   envs: string[],
@@ -31,7 +35,7 @@ export async function writeInEach(
   }
   const failed = envs.filter((env) => outcomes.value.get(env)?.error);
   if (failed.length > 0) {
-    throw new Error(`Failed in ${failed.join(", ")}. Retry repeats only what failed.`);
+    throw new Error(`Failed in ${failed.join(", ")}. ${summarizeOutcomes("Done", outcomes.value)} Retry repeats only what failed.`);
   }
 }
 

@@ -23,8 +23,10 @@ export const isEditable = (change: ChangeJson): boolean =>
 
 /** requestOf returns the request that an edit updates, or undefined if the edit is a new proposal. */
 export function requestOf(change: ChangeJson, whole: boolean): EditedRequest | undefined {
-  const { id = "", title = "", diffHash, scheduledAt, startAt = scheduledAt } = change;
-  return allows(change, "edit") ? { id, title, diffHash, startAt, whole, needsApproval: Boolean(change.requiredApprovals) } : undefined;
+  const { id = "", title = "", diffHash, timezone, scheduledAt, startAt = scheduledAt } = change;
+  return allows(change, "edit")
+    ? { id, title, diffHash, startAt, timezone, whole, needsApproval: Boolean(change.requiredApprovals) }
+    : undefined;
 }
 
 /** isOneDraft reports whether a single draft can hold the whole request. */
@@ -80,7 +82,7 @@ export async function editItem(change: ChangeJson, { kind, key = "", ...item }: 
         ? { segment: merged, base: state }
         : { segment: after, base: { segment: before, revision: baseRevision } }),
       request: request && { ...request, until: after.until },
-      later: request?.startAt && toLocalInput(request.startAt),
+      later: request?.startAt && toLocalInput(request.startAt, request.timezone),
     });
   } else {
     const { state = {} } = await api.read("FlagService/Get", { environment: env, key });
@@ -95,7 +97,7 @@ export async function editItem(change: ChangeJson, { kind, key = "", ...item }: 
         until: after.until,
         hasGeneratedTitle: request.whole && describesEdit(request.title, key),
       },
-      later: request?.startAt && toLocalInput(request.startAt),
+      later: request?.startAt && toLocalInput(request.startAt, request.timezone),
     });
   }
   navigate(screen(kind === "segment" ? { env, at: "segments", segment: key } : { env, flag: key }));

@@ -127,7 +127,7 @@ function Differences({ item, env, linked = true, compared }: Options & { item: C
         </p>
       )}
       {from && from === to && (item.verb === "flag.enable" || item.verb === "flag.disable") ? (
-        <p>Targeting is turned {item.verb === "flag.enable" ? "on" : "off"}, even if a schedule holds the switch.</p>
+        <p>Targeting is turned {item.verb === "flag.enable" ? "on" : "off"}, even if a schedule has set the switch.</p>
       ) : kind ? (
         <Diff kind={kind} before={before} after={after} />
       ) : (

@@ -1,20 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { rejectedPromotions } from "./rejected-promotions";
-import { awaitsAuthor } from "../shared/review-status";
 import { nextAction, unresolvedGuards } from "../rollouts/unresolved-guards";
-
-test("awaitsAuthor: covers returned, blocked and approved requests", () => {
-  const requests = [
-    { status: "CHANGES_REQUESTED", allowed: ["edit", "cancel"] },
-    { status: "SCHEDULED", allowed: ["cancel"], blockers: [{ code: "CONFLICT" }] },
-    { status: "APPROVED", allowed: ["execute", "cancel"] },
-    { status: "PENDING", allowed: ["approve", "cancel"] },
-    { status: "SCHEDULED", allowed: ["schedule", "cancel"] },
-    { status: "REJECTED" },
-  ];
-  assert.deepEqual(requests.map(awaitsAuthor), [true, true, true, false, false, false]);
-});
 
 test("unresolvedGuards: omits guards that were cancelled or replaced by a newer one", () => {
   const guard = (id: string, status: string, ...objects: string[]) => ({

@@ -8,7 +8,7 @@ import { toast } from "../parts/dialog";
 import { missingRole, whyNotAllowed } from "../shared/permissions";
 import { withStorage } from "../shared/preferences";
 import { rejectedPromotions } from "./rejected-promotions";
-import { awaitsApprovalBy, awaitsAuthor, isRequestedReviewer, promotionAsChange, samePerson } from "../shared/review-status";
+import { awaitsAuthor, isRequestedReviewer, promotionAsChange, samePerson } from "../shared/review-status";
 import { awaitsApproval } from "../shared/rollout-steps";
 import { environments, flags, reviews, rollouts, schedules, self, state, undecided } from "../server/store";
 import { unresolvedGuards } from "../rollouts/unresolved-guards";
@@ -17,7 +17,7 @@ export const policyOf = (env: string | undefined) => environments.value.find((e)
 
 const namesMe = (c: ChangeJson) => isRequestedReviewer(c, self.value);
 
-const awaitsMyApproval = (c: ChangeJson) => awaitsApprovalBy(c, self.value);
+const awaitsMyApproval = (c: ChangeJson) => Boolean(c.reviewPermission?.awaited);
 
 export const isMine = (c: ChangeJson): boolean => samePerson(c.author, self.value?.actor);
 

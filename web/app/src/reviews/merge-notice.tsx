@@ -40,6 +40,8 @@ function ConflictValue({ conflict, side }: { conflict: MergeConflictJson; side: 
 interface MergeNoticeProps<T> {
   /** Who saved what, such as "ann changed this flag". */
   headline: string;
+  /** The draft edits a change request, which can be older than the other version. */
+  isRequest: boolean;
   changes: string[];
   /** The conflicts are looked up again whenever the draft is another object. */
   draft: T;
@@ -51,7 +53,8 @@ interface MergeNoticeProps<T> {
  * MergeNotice merges at once if nothing conflicts, and otherwise when every conflict has a choice. Key it by the saved revision, so that
  * choices do not outlive it.
  */
-export function MergeNotice<T>({ headline, changes, draft, merge, apply }: MergeNoticeProps<T>) {
+export function MergeNotice<T>({ headline, isRequest, changes, draft, merge, apply }: MergeNoticeProps<T>) {
+  const when = isRequest ? "after the request was made" : "while you were editing";
   const [choices, setChoices] = useState<ReadonlyMap<string | undefined, Side>>(new Map());
   const [failure, setFailure] = useState<string>();
   const [attempts, setAttempts] = useState(0);
@@ -79,7 +82,7 @@ export function MergeNotice<T>({ headline, changes, draft, merge, apply }: Merge
   useLayoutEffect(() => {
     if (preview.data && !preview.pending && conflicts.length === 0) {
       apply(preview.data.merged);
-      toast.value = { text: `${headline} while you were editing: ${changes.join("; ")}. Your unsaved draft now includes that.` };
+      toast.value = { text: `${headline} ${when}: ${changes.join("; ")}. Your unsaved draft now includes that.` };
     }
   }, [preview.data]);
   return conflicts.length === 0 && !error ? (
@@ -89,8 +92,11 @@ export function MergeNotice<T>({ headline, changes, draft, merge, apply }: Merge
   ) : (
     <div class="note merge" id="merge">
       <p role="alert">
-        <Icon name="warn" /> <b>{headline} while you were editing:</b> {changes.join("; ")}.{" "}
-        {conflicts.length > 0 && "Some of your edits conflict with that version."}
+        <Icon name="warn" />{" "}
+        <b>
+          {headline} {when}:
+        </b>{" "}
+        {changes.join("; ")}. {conflicts.length > 0 && "Some of your edits conflict with that version."}
         {error && ` The versions could not be merged: ${error}`}
       </p>
       {conflicts.map((c) => (

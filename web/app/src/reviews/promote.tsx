@@ -4,9 +4,8 @@ import { useMemo, useState } from "preact/hooks";
 import { navigate, screen } from "../shared/address";
 import { api } from "../server/api";
 import type { ChangedItemJson } from "../api/hoist/v1/change_pb";
-import type { FlagJson, ListFlagsResponseJson } from "../api/hoist/v1/flag_pb";
 import type { CreatePromotionRequestJson, PromotionJson } from "../api/hoist/v1/promotion_pb";
-import type { ListSegmentsResponseJson, SegmentJson } from "../api/hoist/v1/segment_pb";
+import type { SegmentJson } from "../api/hoist/v1/segment_pb";
 import { decodeRecord } from "../shared/diff";
 import { counted } from "../shared/format";
 import { dismissFromInbox, policyOf } from "./inbox";
@@ -49,21 +48,7 @@ export async function loadComparison(source: string, target: string): Promise<Co
     sourceRevision,
     targetRevision,
   } = await api.read("PromotionService/Compare", { sourceEnvironment: source, targetEnvironment: target });
-  const [flags, segments]: [FlagJson[], SegmentJson[]] = [[], []];
-  if (items.some((i) => i.kind === "segment")) {
-    // The flags in the cache may be older than the comparison, or not loaded yet.
-    for (let pageToken: string | undefined = ""; pageToken !== undefined;) {
-      const page: ListFlagsResponseJson = await api.read("FlagService/List", { environment: source, pageSize: 1000, pageToken });
-      flags.push(...(page.flags ?? []).map((f) => f.flag ?? {}));
-      pageToken = page.nextPageToken;
-    }
-    for (let pageToken: string | undefined = ""; pageToken !== undefined;) {
-      const page: ListSegmentsResponseJson = await api.read("SegmentService/List", { environment: source, pageSize: 1000, pageToken });
-      segments.push(...(page.segments ?? []).map((s) => s.state?.segment ?? {}));
-      pageToken = page.nextPageToken;
-    }
-  }
-  return { source, target, sourceRevision, targetRevision, ...groupItems(items, flags, segments) };
+  return { source, target, sourceRevision, targetRevision, ...groupItems(items) };
 }
 
 /** Selection is what a promotion carries: the changes of the picked flags and their segments. The segments in replaced are copied. */
@@ -225,6 +210,7 @@ const keptStartTime = (edited: PromotionJson | undefined) =>
 /** keptOptions returns the start time and the guard that the replacement of a promotion takes over. */
 export const keptOptions = (edited: PromotionJson | undefined) => ({
   startAt: keptStartTime(edited),
+  startZone: edited?.timezone,
   guard: edited?.guard?.duration,
   guardTemplate: edited?.guard?.template,
 });
@@ -278,7 +264,7 @@ export async function promote(selection: Selection, notes: string, edited?: Prom
   const { source, target } = comparison;
   const leftOut = force ? undefined : picked.find((c) => isLeftOut(ownItem(c)) && promotedItems([c], replaced).length === 0);
   if (leftOut) {
-    throw new Error(`Not promoted: ${ownItem(leftOut)?.kept}. Deselect it, or force an equal copy.`);
+    throw new Error(`Not promoted: ${ownItem(leftOut)?.kept}. Deselect it and make the change in ${target}, or force an equal copy.`);
   }
   if (promotedItems(picked, replaced, force).length === 0) {
     throw new Error(`Nothing would change in ${target}: only segments differ. Select a segment to replace its members.`);
@@ -344,11 +330,18 @@ function confirmTargets(first: Selection, others: CheckedFlags[], notes: string,
     shows: [],
     act: async () => {
       const outcomes = () => plans.map((p) => p.outcome).filter(Boolean);
-      for (const plan of plans.filter((p) => itemsOf(p.selection.value).length > 0 && !p.outcome)) {
-        plan.outcome = await promote(plan.selection.value, notes).catch(async (e: unknown) => {
-          plan.selection.value = await reloadSelection(plan.selection.value).catch(() => plan.selection.value); // e is reported instead
-          throw new Error([...outcomes(), `Stopped at ${plan.target}. ${errorText(e)}`].join(" "));
-        });
+      const pending = plans.filter((p) => itemsOf(p.selection.value).length > 0 && !p.outcome);
+      try {
+        await requireUnchanged(pending.map((p) => shownSelection(p.selection.value))); // before any target is written
+        for (const plan of pending) {
+          plan.outcome = await promote(plan.selection.value, notes);
+        }
+      } catch (e) {
+        const left = pending.filter((p) => !p.outcome);
+        for (const { selection } of left) {
+          selection.value = await reloadSelection(selection.value).catch(() => selection.value); // e is reported instead
+        }
+        throw new Error([...outcomes(), `Stopped at ${left[0]?.target}. ${errorText(e)}`].join(" "), { cause: e });
       }
       toast.value = { text: outcomes().join("\n") || "Nothing was promoted: only segments differ." };
       done();

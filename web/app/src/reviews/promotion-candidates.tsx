@@ -3,6 +3,7 @@ import { useMemo } from "preact/hooks";
 import type { EffectJson, ProblemJson } from "../api/hoist/v1/common_pb";
 import type { FlagJson } from "../api/hoist/v1/flag_pb";
 import { decodeRecord, summarizeDiff, withoutRanges } from "../shared/diff";
+import { screen } from "../shared/address";
 import { Disclosure } from "../parts/disclosure";
 import { usePaged } from "../parts/paged";
 import { describeWarning } from "../server/problems";
@@ -37,7 +38,8 @@ export function holdReason(c: Candidate, target: string, failures: Failures | un
 function Summary({ candidate }: { candidate: Candidate }) {
   const changes = useMemo(() => {
     const compared = ownItem(candidate);
-    const own = compared && asMerged(compared);
+    // A flag that is left out is listed with its difference only if the promotion would change nothing else.
+    const own = compared && !(isLeftOut(compared) && promotedItems([candidate], []).length > 0) ? asMerged(compared) : undefined;
     const segments = candidate.items
       .filter((i) => i !== compared)
       .map((i) => `Segment ${i.key} ${i.change === "added" ? "created" : "differs"}`);
@@ -109,6 +111,11 @@ export function Candidates({ of: all, source, target, allowed, failures, effect,
                 <CandidateEffect candidate={c} effect={effect} isPending={isPending} />
               ) : (
                 <Summary candidate={c} />
+              )}
+              {isLeftOut(ownItem(c)) && allowed && (
+                <span class="last-write">
+                  Instead of forcing it, you can <a href={screen({ env: target, flag: c.key })}>make the change in {target}</a>.
+                </span>
               )}
               {failure ? (
                 <span class="last-write undone">{describeWarning(failure)}</span>

@@ -2,9 +2,7 @@
 import type { ChangedItemJson } from "../api/hoist/v1/change_pb";
 import type { ProblemJson } from "../api/hoist/v1/common_pb";
 import type { EnvironmentJson } from "../api/hoist/v1/environment_pb";
-import type { FlagJson } from "../api/hoist/v1/flag_pb";
 import type { SegmentJson } from "../api/hoist/v1/segment_pb";
-import { clausesOf } from "../flags/context";
 import { counted } from "../shared/format";
 import { objectOf } from "../server/problems";
 import { sourcesOf, targetsOf } from "../shared/promotion-paths";
@@ -73,25 +71,15 @@ export function promotedItems(picked: Candidate[], replaced: string[], force = f
  * groupItems assigns the items of a comparison to the source's flags. A flag is also a candidate if only one of its segments differs. The
  * rest is what no selection promotes: items that only the target has, and segments that no flag uses.
  */
-export function groupItems(
-  items: ChangedItemJson[],
-  sourceFlags: FlagJson[],
-  sourceSegments: SegmentJson[],
-): { candidates: Candidate[]; rest: ChangedItemJson[] } {
+export function groupItems(items: ChangedItemJson[]): { candidates: Candidate[]; rest: ChangedItemJson[] } {
   const promoted = items.filter((i) => i.change !== "removed");
-  const segments = promoted.filter((i) => i.kind === "segment");
   const candidates = new Map(
     promoted
       .filter((i) => i.kind !== "segment")
       .map((i): [string, Candidate] => [i.key ?? "", { key: i.key ?? "", kind: i.kind ?? "", items: [i] }]),
   );
-  for (const flag of segments.length > 0 ? sourceFlags.filter((f) => !f.archived) : []) {
-    const names = clausesOf(flag, sourceSegments).flatMap((c) => (c.operator === "segment" ? (c.values ?? []) : []));
-    const used = segments.filter((s) => names.includes(s.key ?? ""));
-    const key = flag.key ?? "";
-    if (used.length > 0) {
-      candidates.set(key, { key, kind: "flag", items: [...(candidates.get(key)?.items ?? []), ...used] });
-    }
+  for (const segment of promoted) {
+    segment.usedBy?.forEach((key) => candidates.set(key, { key, kind: "flag", items: [...(candidates.get(key)?.items ?? []), segment] }));
   }
   const assigned = new Set([...candidates.values()].flatMap((c) => c.items));
   return { candidates: [...candidates.values()].sort((a, b) => a.key.localeCompare(b.key)), rest: items.filter((i) => !assigned.has(i)) };

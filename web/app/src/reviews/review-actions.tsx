@@ -16,18 +16,8 @@ import { ErrorMessage, TextField } from "../parts/fields";
 import { missingRole, roles } from "../shared/permissions";
 import { policyValue } from "../settings/policy";
 import { describeFailure, describeWarning } from "../server/problems";
-import {
-  acceptsApproval,
-  allows,
-  isBlocked,
-  missingApprovals,
-  needsApproval,
-  needsIndependentExecutor,
-  startsLater,
-  validApprovals,
-} from "../shared/review-status";
+import { allows, startsLater, validApprovals } from "../shared/review-status";
 import { shownChange } from "../shared/shown-objects";
-import { self } from "../server/store";
 import { dryRun, isProtected, reportWrite, write } from "../server/write";
 import { WriteEffect, Effect } from "../parts/effect";
 import { GuardResult } from "../rollouts/guards";
@@ -70,10 +60,7 @@ function describeApproval(title: string, approved: ChangeJson | undefined): stri
 
 /** approveAndApply returns the text of the toast. If applying fails, the approval stays, and the error says so. */
 async function approveAndApply(change: ChangeJson, comment: string, keepPlans: boolean): Promise<string> {
-  const approved = await send(change, "approve", comment, keepPlans);
-  if (approved && needsApproval(approved)) {
-    return `Approved: ${change.title}. It needs another approval before it can be applied.`;
-  }
+  await send(change, "approve", comment, keepPlans);
   await send(change, "apply", "").catch((e: unknown) => {
     throw new Error(`Your approval is recorded, but the change was not applied: ${errorText(e)}`);
   });
@@ -87,7 +74,7 @@ const EditedEffect = ({ opened, current }: { opened: ChangeJson; current: Change
 function confirmSchedule(change: ChangeJson, done: () => void): void {
   const shown = shownChange(change);
   const planned = change.scheduledAt ?? change.startAt;
-  const time = signal(planned ? toLocalInput(planned) : "");
+  const time = signal(toLocalInput(planned, change.timezone));
   openDialog({
     title: "Schedule this change",
     effect: () => <EditedEffect opened={change} current={shown.value} />,
@@ -226,7 +213,7 @@ function dismiss(change: ChangeJson): void {
 }
 
 function Approvals({ change, promotion, obstacle }: { change: ChangeJson; promotion?: PromotionJson; obstacle: string }) {
-  const missing = missingApprovals(change);
+  const { needsApproval, missingApprovals: missing = 0 } = change.progress ?? {};
   const groups = policyOf(change.environment)?.approvers ?? [];
   const { guard } = change;
   const defaultGuard = policyValue("guard", policyOf(change.environment) ?? {});
@@ -240,17 +227,19 @@ function Approvals({ change, promotion, obstacle }: { change: ChangeJson; promot
           {a.lapsed && ". This approval no longer counts: the token was revoked or has expired, or the policy has changed."}
         </Fact>
       ))}
-      {needsApproval(change) && (
+      {needsApproval && (
         <Fact icon="clock">
           {missing > 0
             ? `Needs ${counted(missing, validApprovals(change).length > 0 ? "more approval" : "approval")} from ${approvers}.`
-            : !change.missingTeams && !change.needsOperator && "Needs the approval of another team or approver group."}{" "}
+            : !change.missingTeams &&
+              !change.needsOperator &&
+              describeFailure(change.blockers?.[0]?.detail ?? { message: "needs another approval" })}{" "}
           {change.missingTeams && `Teams that must still approve: ${change.missingTeams.join(", ")}. `}
           {change.needsOperator && "An operator must approve this unkill. "}
           {obstacle}
         </Fact>
       )}
-      {needsApproval(change) && change.reviewers && <Fact icon="person">Requested reviewers: {change.reviewers.join("; ")}</Fact>}
+      {needsApproval && change.reviewers && <Fact icon="person">Requested reviewers: {change.reviewers.join("; ")}</Fact>}
       {change.executedAt && <Fact icon="check">Applied on {formatInstant(change.executedAt)}.</Fact>}
       {guard?.duration && !guard.id && (
         <Fact icon="warn">
@@ -302,7 +291,8 @@ export function ReviewActions({ change, promotion, acknowledge, edited, done }: 
   const [keepsPlans, setKeepsPlans] = useState(false);
   const planChoice = change.warningDetails?.find((w) => w.code === "holds-plans");
   const env = change.environment ?? "";
-  const denial = change.reviewPermission?.denial;
+  const { needsApproval, obstacles } = change.progress ?? {};
+  const { allowed, approved, denial, completes, needsOtherExecutor } = change.reviewPermission ?? {};
   const obstacle = denial ? describeFailure(denial) : "";
   const step = (
     move: Action,
@@ -330,16 +320,11 @@ export function ReviewActions({ change, promotion, acknowledge, edited, done }: 
     allows(change, move) &&
     !obstacle && { verb: `change.${move}` as const, label, run: () => confirmObjection(change, move, comment, () => setComment(""), done) };
   // A further approval can schedule a request that would otherwise stop an earlier one.
-  const approvalHelps = !isBlocked(change) || (change.status === "APPROVED" && startsLater(change));
-  const mayApprove = allows(change, "approve") && acceptsApproval(change) && approvalHelps && !acknowledge;
-  const canApprove = mayApprove && needsApproval(change);
-  const completesApprovals = change.needsOperator
-    ? missingApprovals(change) <= 1 && !missingRole("flag.unkill", env)
-    : missingApprovals(change) === 1;
-  const isLastApproval = canApprove && completesApprovals && change.kind !== "review" && change.status !== "SCHEDULED" && !change.hold;
-  const approvers = [...validApprovals(change).map((a) => a.by), ...(canApprove ? [self.value?.actor] : [])];
-  const needsExecutor = change.status !== "SCHEDULED" && needsIndependentExecutor(change, approvers);
-  const mayExecute = !acknowledge && !(needsExecutor && (canApprove || change.reviewPermission?.approved));
+  const approvalHelps = needsApproval || !obstacles || (change.status === "APPROVED" && startsLater(change));
+  const mayApprove = allowed && !approved && approvalHelps && !acknowledge;
+  const canApprove = mayApprove && needsApproval;
+  const isLastApproval = canApprove && completes && change.kind !== "review" && change.status !== "SCHEDULED" && !change.hold;
+  const mayExecute = !acknowledge && !needsOtherExecutor;
   const appliesAtOnce = isLastApproval && mayExecute && !change.startAt && !change.autoApply;
   const startingApproval = change.autoApply ? "Approve and apply" : startsLater(change) && "Approve and schedule";
   const mustValidate = allows(change, "validate") && (promotion?.stale || !promotion?.validation?.valid);
@@ -358,16 +343,16 @@ export function ReviewActions({ change, promotion, acknowledge, edited, done }: 
     appliesAtOnce
       ? step("approve", "Approve and apply", () => approveAndApply(change, comment, keepsPlans))
       : canApprove && step("approve", (isLastApproval && mayExecute && startingApproval) || "Approve"),
-    allows(change, "apply") && !isBlocked(change) && !startsLater(change) && mayExecute && step("apply", "Apply"),
+    allows(change, "apply") && !obstacles && !startsLater(change) && mayExecute && step("apply", "Apply"),
     ...edits.filter((edit) => edit.isNextStep),
     ...unblockActions(change, edits),
     isReturnedPromotion(change) && { label: "Dismiss", run: () => dismiss(change) },
-    !needsApproval(change) && scheduling,
+    !needsApproval && scheduling,
     returning || rejection,
     appliesAtOnce && step("approve", "Approve only"),
     ...edits.filter((edit) => !edit.isNextStep),
-    needsApproval(change) && { verb: "change.request-review", label: "Choose reviewers", run: () => confirmReviewers(change, done) },
-    needsApproval(change) && scheduling,
+    needsApproval && { verb: "change.request-review", label: "Choose reviewers", run: () => confirmReviewers(change, done) },
+    needsApproval && scheduling,
     mayApprove && !canApprove && { ...step("approve", "Add my approval"), isNextStep: false },
     returning && rejection,
     allows(change, "cancel") && { verb: "change.cancel", label: "Cancel request", run: () => confirmCancel(change, done) },
@@ -381,7 +366,7 @@ export function ReviewActions({ change, promotion, acknowledge, edited, done }: 
   ];
   const possible = candidates.filter((action) => typeof action === "object");
   const isPermitted = ({ verb }: RequestAction) => !verb || !missingRole(verb, env);
-  const forOthers = needsApproval(change) ? undefined : possible.find((action) => action.isNextStep && !isPermitted(action))?.verb;
+  const forOthers = needsApproval ? undefined : possible.find((action) => action.isNextStep && !isPermitted(action))?.verb;
   const alternative = edits.length === 0 && isMine(change) && editAlternative(change);
   const roleObstacle = missingRole("change.approve", env) ? `You cannot approve: that needs the approver role in ${env}.` : "";
   const mayComment =
@@ -398,10 +383,11 @@ export function ReviewActions({ change, promotion, acknowledge, edited, done }: 
         )}
       </div>
       <Approvals change={change} promotion={promotion} obstacle={roleObstacle || obstacle} />
-      {isBlocked(change) &&
-        [...new Set(change.blockers?.map((b) => describeFailure(b.detail ?? b)))].map((text) => <ErrorMessage key={text} text={text} />)}
+      {[...new Set(obstacles?.map((b) => describeFailure(b.detail ?? b)))].map((text) => (
+        <ErrorMessage key={text} text={text} />
+      ))}
       {change.notice && <p class="note">Weakened: {change.notice}.</p>}
-      {needsExecutor && (
+      {needsOtherExecutor && (
         <p>
           Because it was revalidated, {actorName(change.author)} or another user who has not approved it must apply it, unless it gets an
           additional approval.

@@ -9,7 +9,7 @@ import { isReturnedPromotion } from "./inbox";
 import type { BarAction } from "../parts/action-bar";
 import { onDemand } from "../parts/dialog";
 import type { Verb } from "../shared/permissions";
-import { allows, isBlocked, isRevert } from "../shared/review-status";
+import { allows, isRevert } from "../shared/review-status";
 import { canProposeAgain, proposeAgain } from "./propose-again";
 import { flags } from "../server/store";
 import { describesEdit } from "../flags/titles";
@@ -109,12 +109,11 @@ export function editAlternative(change: ChangeJson): string {
 
 /** unblockActions returns links to the screens where the cause of a blocker is removed, unless a single edit removes it. */
 export function unblockActions(change: ChangeJson, edits: RequestAction[]): RequestAction[] {
-  const { environment: env, blockers = [] } = change;
+  const { environment: env, progress: { obstacles: blockers = [] } = {} } = change;
   const isSolvedByEdit = edits.length === 1 && edits[0]?.isNextStep && change.items?.length === 1;
-  const blocking =
-    isBlocked(change) && !isSolvedByEdit
-      ? blockers.map((b) => objectOf(b.code === "FROZEN" ? {} : b.detail)).flatMap(({ kind, key }) => (kind === "flag" ? key : []))
-      : [];
+  const blocking = isSolvedByEdit
+    ? []
+    : blockers.map((b) => objectOf(b.code === "FROZEN" ? {} : b.detail)).flatMap(({ kind, key }) => (kind === "flag" ? key : []));
   return [
     ...[...new Set(blocking)].map((flag) => ({ label: `Open ${flag}`, href: screen({ env, flag }) })),
     ...(blockers.some((b) => b.code === "FROZEN") ? [{ label: "Show the freeze", href: screen({ env, at: "activity" }) }] : []),

@@ -1,31 +1,14 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { formatInstant } from "../shared/local-time";
-import type { ChangeJson } from "../api/hoist/v1/change_pb";
 import { describeEvent } from "../shared/changes";
 import { fromLocalInput, parseInstant, toLocalInput } from "../shared/local-time";
 import { describeDetail } from "../rollouts/plan-lines";
 import { targetsOf } from "../shared/promotion-paths";
 import { describeMembers, choosePair, groupItems } from "./promotion-plan";
-import { awaitsApprovalBy, missingApprovals, reviewStatus } from "../shared/review-status";
+import { reviewStatus } from "../shared/review-status";
 import { describeStepEvent } from "../shared/rollout-audit";
 import { describeStoredSchedule } from "./schedule-text";
-
-const pending: ChangeJson = {
-  environment: "production",
-  status: "PENDING",
-  author: { id: "ann" },
-  requiredApprovals: 2,
-  allowed: ["approve", "cancel"],
-  reviewPermission: { allowed: true },
-};
-
-test("awaitsApprovalBy: follows the server's permission", () => {
-  assert.equal(awaitsApprovalBy(pending, {}), true);
-  assert.equal(awaitsApprovalBy({ ...pending, reviewPermission: { denial: {} } }, {}), false);
-  assert.equal(awaitsApprovalBy({ ...pending, reviewPermission: { allowed: true, approved: true } }, {}), false);
-  assert.equal(awaitsApprovalBy({ ...pending, blockers: [{ code: "CONFLICT" }] }, {}), false);
-});
 
 test("reviewStatus: shows the outcome of the guard", () => {
   assert.equal(
@@ -34,14 +17,8 @@ test("reviewStatus: shows the outcome of the guard", () => {
   );
 });
 
-test("reviewStatus: does not count lapsed approvals", () => {
-  const lapsed = {
-    ...pending,
-    status: "APPROVED",
-    approvals: [{ by: { id: "bob" }, lapsed: true }, { by: { id: "cid" } }],
-    blockers: [{ code: "RES_STATE" }],
-  };
-  assert.deepEqual([missingApprovals(lapsed), reviewStatus(lapsed), awaitsApprovalBy(lapsed, {})], [1, "Awaiting approval", true]);
+test("reviewStatus: follows the server's state, and not the stored status", () => {
+  assert.equal(reviewStatus({ status: "APPROVED", progress: { state: "awaiting-approval" } }), "Awaiting approval");
 });
 
 test("describeEvent: distinguishes a creation from a change", () => {
@@ -88,18 +65,13 @@ test("choosePair: follows the policies", () => {
   );
 });
 
-test("groupItems: offers an unchanged flag whose nested segment differs", () => {
-  const rulesUsingSegment = (segment: string) => [{ if: [{ operator: "segment", values: [segment] }] }];
+test("groupItems: offers an unchanged flag whose segment differs", () => {
   const items = [
-    { kind: "segment", key: "inner", change: "modified" },
+    { kind: "segment", key: "inner", change: "modified", usedBy: ["f"] },
     { kind: "segment", key: "unused", change: "added" },
     { kind: "flag", key: "old", change: "removed" },
   ];
-  const { candidates, rest } = groupItems(
-    items,
-    [{ key: "f", rules: rulesUsingSegment("outer") }, { key: "g" }],
-    [{ key: "outer", rules: rulesUsingSegment("inner") }],
-  );
+  const { candidates, rest } = groupItems(items);
   assert.deepEqual([candidates, rest], [[{ key: "f", kind: "flag", items: [items[0]] }], items.slice(1)]);
 });
 
@@ -129,7 +101,7 @@ test("describeStepEvent: reports an advance only if the audience grew", () => {
     describeStepEvent({ verb: "rollout.advance", target: "rollout/r", revision }, { steps, events }).label.replaceAll("\u00a0", " ");
   assert.deepEqual(["1", "2", "3"].map(stepEventLabel), [
     "Rollout progress recorded",
-    "Rollout holding at 20 %",
+    "Rollout waiting at 20 %",
     "Rollout advanced from 20 % to 50 %",
   ]);
   assert.equal(describeEvent({ verb: "rollout.land", target: "flag/f" }), "Flag updated by its rollout");

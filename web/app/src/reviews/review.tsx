@@ -134,7 +134,7 @@ function Activity({ change }: { change: ChangeJson }) {
             <When at={e.at} />
             <p class="disclosure review-event">
               {e.move === "due" ? (
-                `${e.to === "FAILED" ? "Failed" : "Applied"} at the scheduled time`
+                `${e.to === "FAILED" ? "Failed" : "Applied"} ${change.autoApply ? "after its last approval" : "at the scheduled time"}`
               ) : (
                 <>
                   <b>{e.actor?.kind === "system" ? "hoist" : actorName(e.actor)}</b> {describeAction(e)}

@@ -21,11 +21,10 @@ import { loadSubjects, subjectsOf, versionOf } from "./request-subjects";
 import {
   allows,
   failingAndLive,
-  isBlocked,
   isRequestedReviewer,
-  needsApproval,
   promotionAsChange,
   reviewStatus,
+  stateOf,
   validApprovals,
   withTitle,
 } from "../shared/review-status";
@@ -38,11 +37,11 @@ export function StatusBadge({ change }: { change: ChangeJson }) {
   const waits = waitingRequests.value.some((c) => c.id === change.id);
   const hasFailed = change.status === "FAILED" || reviewStatus(change) === failingAndLive;
   const kind =
-    isBlocked(change) || hasFailed
+    stateOf(change) === "blocked" || hasFailed
       ? "harm"
       : waits || (change.notice && !change.executedAt)
         ? "wait"
-        : allows(change, "apply")
+        : stateOf(change) === "ready"
           ? "live"
           : "";
   return <span class={`badge ${kind}`}>{reviewStatus(change)}</span>;
@@ -67,7 +66,7 @@ const requestRow = (c: ChangeJson): Row => ({
   href: screen({ review: c.id, env: c.environment }),
   title: c.title || "Untitled change request",
   reason: c.notes === c.title ? undefined : c.notes,
-  tag: needsApproval(c) && isRequestedReviewer(c, self.value) ? "Requested from you" : undefined,
+  tag: c.progress?.needsApproval && isRequestedReviewer(c, self.value) ? "Requested from you" : undefined,
   request: c,
   env: c.environment,
   author: c.author,
@@ -75,7 +74,7 @@ const requestRow = (c: ChangeJson): Row => ({
   status: (
     <>
       <StatusBadge change={c} />{" "}
-      {needsApproval(c) && (c.requiredApprovals ?? 0) > 1 && (
+      {c.progress?.needsApproval && (c.requiredApprovals ?? 0) > 1 && (
         <span class="small muted">
           {validApprovals(c).length} of {c.requiredApprovals}
         </span>

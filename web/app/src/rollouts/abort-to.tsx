@@ -30,11 +30,12 @@ export function describeKept(env: string): string {
   return `The rollout ends, and no metric watches the flag any more. A later rollout continues with the same users.${approval}`;
 }
 
-export function KeptField({ rollout: r, value }: { rollout: RolloutJson; value: Signal<string> }) {
+export function KeptField({ rollout: r, value, required }: { rollout: RolloutJson; value: Signal<string>; required: boolean }) {
   return (
     <TextField
       id="kept-percentage"
-      label="Percentage that keeps it (optional)"
+      label={`Percentage that keeps it${required ? "" : " (optional)"}`}
+      required={required}
       hint={`${percent(servedPercent(r))} get “${r.candidate}” now. Enter that to end the rollout where it is, or less to lower it.`}
       value={value.value}
       change={(text) => (value.value = text)}

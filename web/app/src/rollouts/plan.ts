@@ -38,7 +38,7 @@ export interface Plan {
 
 export const analysisOf = (plan: Plan | undefined) => (typeof plan?.analysis === "object" ? plan.analysis : {});
 
-/** StepForm holds the typed fields of a step: an audience, and how long to hold it. */
+/** StepForm holds the typed fields of a step: an audience, and how long to wait there. */
 export interface StepForm {
   /** The percentage of all users. A ring ignores it. */
   weight: string;
@@ -91,7 +91,7 @@ function durationText(seconds: number): string {
   return `${seconds / size}${unit}`;
 }
 
-/** stepFormsOf returns undefined unless the steps are pairs of an audience and a timed hold or a single approval. */
+/** stepFormsOf returns undefined unless the steps are pairs of an audience and a timed wait or a single approval. */
 function stepFormsOf(plan: Plan, expanded: RolloutStepJson[]): StepForm[] | undefined {
   const forms: StepForm[] = [];
   for (let i = 0; i < expanded.length; i += 2) {

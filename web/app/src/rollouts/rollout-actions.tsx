@@ -13,7 +13,7 @@ import { shownRollout } from "../shared/shown-objects";
 import { currentEnv, flags, self } from "../server/store";
 import { dryRun, isProtected, launchesNeedApproval, showProposal, write } from "../server/write";
 import { canKeepUsers, describeKept, KeptField, keptPercent } from "./abort-to";
-import { MoveEffect } from "./move-effect";
+import { MoveEffect } from "../parts/effect";
 
 type Move = "pause" | "resume" | "promote" | "approve" | "abort" | "retry" | "skip" | "promote-full" | "dismiss";
 
@@ -41,7 +41,7 @@ export const moves: Record<Move, { action: string; icon: IconName; text: (r: Rol
     text: (r) => {
       const manner = r.gates?.length
         ? "regardless of its gates. This is recorded as an override"
-        : "without waiting for the hold, approvals or metrics";
+        : "without waiting for its time, approvals or metrics";
       return `The rollout ${afterStep(r, r.stepAfterPromote)} now, ${manner}.`;
     },
   },
@@ -77,7 +77,8 @@ export const moves: Record<Move, { action: string; icon: IconName; text: (r: Rol
 
 type Then = (r: RolloutJson | undefined) => void;
 
-export function confirmMove(r: RolloutJson, name: Move, then?: Then): void {
+/** confirmMove opens the dialog of an action. With lowers, it is an abort that requires the percentage that keeps the candidate. */
+export function confirmMove(r: RolloutJson, name: Move, then?: Then, lowers = false): void {
   const m = moves[name];
   const env = r.environment || currentEnv();
   const mayNeedApproval = launchesNeedApproval(env) && ["resume", "promote", "retry", "skip", "promote-full"].includes(name);
@@ -86,7 +87,7 @@ export function confirmMove(r: RolloutJson, name: Move, then?: Then): void {
   const isStop = ["pause", "abort", "dismiss"].includes(name);
   const shown = shownRollout(env, r);
   const kept = signal("");
-  const keeps = () => kept.value.trim() !== "";
+  const keeps = () => lowers || kept.value.trim() !== "";
   const request = () => ({ environment: env, id: r.id, move: name, ...(keeps() && { move: "abort-to", to: keptPercent(r, kept.value) }) });
   const preview = async () => {
     const written = await dryRun("RolloutService/Move", { ...request(), reason: "Dry run" });
@@ -98,9 +99,9 @@ export function confirmMove(r: RolloutJson, name: Move, then?: Then): void {
     return { ...written, receipt: { ...written.receipt, warningDetails: undefined } };
   };
   openDialog({
-    title: `${m.action}: ${r.flag}?`,
-    effect: () => <MoveEffect dryRun={preview} inputs={[kept.value]} />,
-    more: name === "abort" && canKeepUsers(r) ? () => <KeptField rollout={r} value={kept} /> : undefined,
+    title: lowers ? `Lower ${r.flag}, and end its rollout?` : `${m.action}: ${r.flag}?`,
+    effect: () => (!lowers || kept.value) && <MoveEffect dryRun={preview} inputs={[kept.value]} />,
+    more: name === "abort" && canKeepUsers(r) ? () => <KeptField rollout={r} value={kept} required={lowers} /> : undefined,
     get text() {
       if (keeps()) {
         return describeKept(env);
@@ -110,7 +111,7 @@ export function confirmMove(r: RolloutJson, name: Move, then?: Then): void {
     },
     field: m.reason && { label: "Reason", required: m.reason === "required" },
     get action() {
-      return proposes.value ? "Propose" : m.action;
+      return proposes.value ? "Propose" : lowers ? "Lower" : m.action;
     },
     danger: name === "abort",
     shows: isStop ? "stop" : [shown],
@@ -143,7 +144,9 @@ export function cannotApprove(r: RolloutJson): string {
 /** mainMoves returns the actions that apply to the rollout now, the most likely one first. */
 export function mainMoves(r: RolloutJson): Move[] {
   if (!isLive(r)) {
-    return r.phase === "aborted" || r.phase === "rolled_back" ? ["retry", ...(r.rings?.length ? (["dismiss"] as const) : [])] : [];
+    return r.phase === "aborted" || r.phase === "rolled_back"
+      ? [...(r.replacedBy ? [] : (["retry"] as const)), ...(r.rings?.length ? (["dismiss"] as const) : [])]
+      : [];
   }
   return [
     ...(awaitsApproval(r) && !cannotApprove(r) ? (["approve"] as const) : []),

@@ -2,8 +2,7 @@
 import { api } from "../server/api";
 import type { MetricSeriesJson, RolloutGateJson, RolloutJson, RolloutMetricJson } from "../api/hoist/v1/rollout_pb";
 import { query, screen } from "../shared/address";
-import { actorName, Fact, Icon, Variant, When } from "../parts/basics";
-import { Estimate } from "./estimate";
+import { actorName, Fact, Icon, Variant, When, Estimate } from "../parts/basics";
 import { Ladder } from "./ladder";
 import { Skeleton } from "../parts/skeleton";
 import { usePolled } from "../server/polled";
@@ -15,7 +14,9 @@ import { Frozen } from "../settings/freeze";
 import { healthIcon } from "./health";
 import { KillSwitch } from "../flags/kill";
 import { Metric } from "./metric";
-import { cannotApprove, DismissRollback, mainMoves, MoveButton } from "./rollout-actions";
+import { ActionButton } from "../parts/act";
+import { canKeepUsers } from "./abort-to";
+import { cannotApprove, confirmMove, DismissRollback, mainMoves, MoveButton } from "./rollout-actions";
 import { type Measurements, stepMarks, useMeasurements } from "./rollout-series";
 import { Routes } from "../flags/routes";
 import { ActionMenu } from "../parts/action-bar";
@@ -166,7 +167,8 @@ function Details({ rollout: r, series, error, put }: DetailsProps) {
               </>
             )}
             .{Boolean(r.initialWeight) && ` It began with a split at ${percent(Number(r.initialWeight))}.`}
-            {r.seat?.startsWith("rule:") && ` It applies to the users who match rule ${seatName(env, r)}.`}
+            {r.seat?.startsWith("rule:") && ` It applies to the users who match rule ${seatName(env, r)}.`}{" "}
+            {r.replacedBy && <a href={screen({ rollout: r.replacedBy })}>A later rollout has taken its place.</a>}
           </p>
         </div>
         {(mainMoves(r).length > 0 || r.killCommand) && (
@@ -185,6 +187,11 @@ function Details({ rollout: r, series, error, put }: DetailsProps) {
             {live && <KillSwitch env={env} flag={r.flag ?? ""} />}
             {live && !isReadOnly(env) && (
               <ActionMenu>
+                {canKeepUsers(r) && (
+                  <ActionButton verb="rollout.abort" env={env} class="btn quiet" onClick={() => confirmMove(r, "abort", then, true)}>
+                    Lower the percentage
+                  </ActionButton>
+                )}
                 <MoveButton rollout={r} move="skip" then={then} quiet />
                 <MoveButton rollout={r} move="promote-full" then={then} quiet />
               </ActionMenu>

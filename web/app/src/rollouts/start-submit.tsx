@@ -6,7 +6,7 @@ import { navigate, screen } from "../shared/address";
 import { isUnconfirmed } from "../server/api";
 import { proposalFor } from "../reviews/change-draft";
 import type { EditedRequest } from "../flags/draft";
-import { formatInstant, fromLocalInput } from "../shared/local-time";
+import { formatInstant, fromLocalInput, zoneOf } from "../shared/local-time";
 import { ActionButton } from "../parts/act";
 import { Fact } from "../parts/basics";
 import { errorText, openDialog, toast } from "../parts/dialog";
@@ -99,7 +99,11 @@ export function StartPanel({
   const reviewed = later !== undefined && (proposes || edited?.needsApproval);
   const shownFlag = () => shownFlags(env, of?.key ? [of.key] : []);
   const send = async (confirmed: boolean) => {
-    const start = { ...(await request()), environment: env, write: { comment: comment.trim(), confirmed } };
+    const start = {
+      ...(await request()),
+      environment: env,
+      write: { comment: comment.trim(), confirmed, startZone: later && zoneOf(later) },
+    };
     if (later === undefined) {
       await startNow(edited?.startAt ? { ...start, write: { ...start.write, startAt: "none" } } : start, title, edited);
     } else {

@@ -16,8 +16,7 @@ import { freezesOf, thawOf } from "../shared/freezes";
 import { useLoaded } from "../server/loaded";
 import { toLocalInput, fromLocalInput } from "../shared/local-time";
 import { ActionButton } from "../parts/act";
-import { Estimate } from "./estimate";
-import { Fact, Variant } from "../parts/basics";
+import { Fact, Variant, Estimate } from "../parts/basics";
 import { errorText } from "../parts/dialog";
 import { ErrorMessage, TextField } from "../parts/fields";
 import { type FormDraft, RestoredNotice, useFormDraft } from "../parts/form-draft";
@@ -47,11 +46,10 @@ import { percent, shares, valueText } from "../shared/served";
 import { currentEnv, environment, flags, rolloutsOf } from "../server/store";
 import { parsePercent, parseValue } from "../shared/values";
 import { isProtected, launchesNeedApproval } from "../server/write";
-import { PreviewedEffect } from "../parts/effect";
+import { PreviewedEffect, moveEffectOf } from "../parts/effect";
 import { Frozen } from "../settings/freeze";
 import { JsonField } from "../parts/json-field";
 import { pageErrors } from "./known-metrics";
-import { moveEffectOf } from "./move-effect";
 import { type Catalog, createOutcomeMetrics, loadCatalog, queryRunner } from "./start-data";
 import { ChooseFlag, flagBlocker, StartFromFile } from "./start-flag";
 import { EditMetrics, MetricTable } from "./start-metrics";
@@ -219,7 +217,7 @@ function inputOf(change: ChangeJson): Input {
   const to = value === undefined ? variant : typeof value === "string" ? value : JSON.stringify(value);
   const custom = planFormOf({ plan: plan as TemplateJson["plan"], expandedSteps: steps });
   const time = change.scheduledAt ?? change.startAt;
-  return { controls: seat || "default", to, custom, keepsMetrics: true, later: time && toLocalInput(time), comment: "" };
+  return { controls: seat || "default", to, custom, keepsMetrics: true, later: time && toLocalInput(time, change.timezone), comment: "" };
 }
 
 /** inputOfRunning returns the state of the form for a rollout that it may supersede, without the steps that the rollout has passed. */

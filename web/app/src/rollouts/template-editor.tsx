@@ -200,7 +200,7 @@ async function load(env: string, key: string, request: string | null): Promise<L
   }
   const proposed = proposedTemplate(change);
   if (!proposed || change.environment !== env) {
-    throw new Error(`The change request ${request} does not hold a template of ${env}.`);
+    throw new Error(`The change request ${request} does not contain a template of ${env}.`);
   }
   return { catalog, stored: catalog.templates.find((t) => t.key === proposed.key), proposed, request: requestOf(change, true) };
 }

@@ -8,10 +8,18 @@ import { keyFromName } from "../shared/flag-edits";
 import { Advanced } from "../parts/basics";
 import { errorText, openDialog, toast } from "../parts/dialog";
 import { TextField } from "../parts/fields";
-import { EnvironmentChoice, type Outcomes, succeeded, summarizeOutcomes, defaultEnvironments, writeInEach } from "../parts/outcomes";
+import {
+  actionOrRetry,
+  EnvironmentChoice,
+  type Outcomes,
+  succeeded,
+  summarizeOutcomes,
+  defaultEnvironments,
+  writeInEach,
+} from "../parts/outcomes";
 import { whyNotAllowed } from "../shared/permissions";
 import { Shown } from "../shared/shown";
-import { environments } from "../server/store";
+import { environments, reviews } from "../server/store";
 import { checkKey } from "../shared/values";
 import { dryRun, isProtected, reportWrite, write } from "../server/write";
 import { EnvironmentEffects, WriteEffect } from "../parts/effect";
@@ -30,6 +38,10 @@ export async function listSegments(env: string, query = ""): Promise<SegmentSumm
 
 export const findSegment = async (env: string, key: string): Promise<SegmentSummaryJson | undefined> =>
   (await listSegments(env, key)).find((s) => s.state?.segment?.key === key);
+
+/** requestsUsing returns the open change requests after which a flag or another segment would use a segment. */
+export const requestsUsing = (env: string, key: string) =>
+  reviews.value.filter((c) => c.environment === env && c.usedSegments?.includes(key));
 
 const detailFields = [
   { name: "name", label: "Name", focus: true },
@@ -116,7 +128,7 @@ export function newSegment(current: string): void {
       );
     },
     get action() {
-      return [...outcomes.value.values()].some((o) => o.error) ? "Retry" : "Create";
+      return actionOrRetry("Create", outcomes.value);
     },
     shows: [],
     act: async () => {

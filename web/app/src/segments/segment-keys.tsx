@@ -9,6 +9,8 @@ import { editMembers, listNames, type MemberAction, type MemberEdit, type Member
 import { Fact } from "../parts/basics";
 import { errorText, openDialog } from "../parts/dialog";
 import { ErrorMessage, TextField } from "../parts/fields";
+import { currentEnv } from "../server/store";
+import { Shown } from "../shared/shown";
 import { type EditDraft, EndField, endOf } from "./segment-end-date";
 
 const maxFileBytes = 256 << 20;
@@ -197,15 +199,22 @@ function Summary({ report, edit, list, action }: { report: KeyReport; edit: Memb
   );
 }
 
-/** editKeys opens the dialog for a draft, or for the saved segment if it has none. */
-export function editKeys(opened: SegmentJson, fromFile: boolean, editDraft: EditDraft): void {
+/** editKeys opens the dialog for a draft, or for the saved segment if it has none. read returns that as it is now. */
+export function editKeys(opened: SegmentJson, read: () => Promise<SegmentJson>, fromFile: boolean, editDraft: EditDraft): void {
   const { key } = opened;
   const source = createSource(fromFile);
   const list = signal<MemberList>("include");
   const action = signal<MemberAction>("add");
   const move = signal(!fromFile);
   const applyTo = (segment: SegmentJson) => editMembers(segment, list.value, action.value, source.report.value?.keys ?? [], move.value);
-  const edit = computed(() => applyTo(opened));
+  const shown = new Shown(opened, {
+    name: `segment ${key}`,
+    read,
+    // A replacement removes every key that it does not name, so it depends on all of them.
+    essence: (segment) => [applyTo(segment).added, applyTo(segment).removed, action.value === "replace" && segment[list.value]?.join("\n")],
+    events: () => [{ environment: currentEnv(), target: `segment/${key}` }],
+  });
+  const edit = computed(() => applyTo(shown.value));
   const end = signal<string | undefined>(undefined);
   const setsEnd = () => end.value !== undefined && action.value !== "remove";
   const changesSegment = () => edit.value.added + edit.value.removed > 0 || (setsEnd() && edit.value.keys.length > 0);
@@ -305,7 +314,7 @@ export function editKeys(opened: SegmentJson, fromFile: boolean, editDraft: Edit
     get action() {
       return actions[action.value];
     },
-    shows: [],
+    shows: [shown],
     act: () => Promise.resolve().then(submit),
   });
 }

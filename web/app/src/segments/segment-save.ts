@@ -3,6 +3,7 @@ import type { WriteOptionsJson } from "../api/hoist/v1/common_pb";
 import { type SegmentDraft } from "../flags/draft";
 import { withRemovedEnds } from "../flags/draft-edits";
 import { incrementalEdit } from "./member-edit";
+import { zoneOf } from "../shared/local-time";
 import { startOf } from "../parts/when-field";
 import { type Proposal, writeAt, type Written } from "../server/write";
 
@@ -23,7 +24,8 @@ export function planSegmentWrite(environment: string, { segment, base, later, re
   const total = countKeys(segment.include, segment.exclude);
   // An incremental edit would be added to the content of an edited request, and not replace it.
   const edit = total > maxKeysOfPut && !request ? incrementalEdit(base.segment ?? {}, segment) : undefined;
-  const send = (options: WriteOptionsJson, proposal: Proposal) => {
+  const send = (given: WriteOptionsJson, proposal: Proposal) => {
+    const options = { ...given, startZone: later && zoneOf(later) };
     if (edit) {
       return writeAt(startOf(later), "SegmentService/EditMembers", { ...edit, environment, write: options }, proposal);
     }

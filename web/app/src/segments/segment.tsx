@@ -35,7 +35,7 @@ import { effectOf, PreviewedEffect, usePreview, withoutStale } from "../parts/ef
 import { SegmentHistory } from "../activity/history";
 import { MergeNotice } from "../reviews/merge-notice";
 import { EditedRequestFields } from "../reviews/edited-request";
-import { deleteSegment, editDetails, findSegment } from "./segment-dialogs";
+import { deleteSegment, editDetails, findSegment, requestsUsing } from "./segment-dialogs";
 import { editEnd } from "./segment-end-date";
 import { Members } from "./segment-members";
 import { SegmentRequests } from "./segment-requests";
@@ -219,14 +219,22 @@ function SegmentEditor({ env, segmentKey: key }: { env: string; segmentKey: stri
   const whenSaved = (action: () => void) =>
     stored ? void (toast.value = { harm: true, text: "Save or discard your edits of this segment first." }) : action();
   // A dialog can outlive a save, so it edits the draft that exists when it closes.
+  const currentDraft = () =>
+    expandDraft(segmentDraftOf(env, key), latest.current) ?? { segment: latest.current?.segment ?? {}, base: latest.current };
   const editDraft = (edit: (segment: SegmentJson) => SegmentJson) => {
-    const { segment = {}, base: from } = expandDraft(segmentDraftOf(env, key), latest.current) ?? {
-      segment: latest.current?.segment,
-      base: latest.current,
-    };
+    const { segment, base: from } = currentDraft();
     setDraft(edit(segment), from);
   };
-  const editKeys = (fromFile: boolean) => onDemand(async () => (await import("./segment-keys")).editKeys(draft, fromFile, editDraft));
+  const readDraft = async () => {
+    // A draft keeps its base. Its save finds a concurrent edit, and merges that.
+    if (!segmentDraftOf(env, key) && (await findSegment(env, key))?.state?.revision !== latest.current?.revision) {
+      latest.current = (await reload()) ?? latest.current;
+    }
+    return currentDraft().segment;
+  };
+  const editKeys = (fromFile: boolean) =>
+    onDemand(async () => (await import("./segment-keys")).editKeys(draft, readDraft, fromFile, editDraft));
+  const plannedUses = requestsUsing(env, key);
   const removeKey = (list: MemberList, member: string) => setDraft(editMembers(draft, list, "remove", [member], false).segment);
   return (
     <form onSubmit={submit}>
@@ -298,9 +306,14 @@ function SegmentEditor({ env, segmentKey: key }: { env: string; segmentKey: stri
             {state.referrers?.length ? (
               <Referrers names={state.referrers} />
             ) : (
-              <span class="muted">No flag or segment uses this segment.</span>
+              <span class="muted">No flag or segment uses this segment{plannedUses.length > 0 && " yet"}.</span>
             )}
           </p>
+          {plannedUses.map((c) => (
+            <p key={c.id}>
+              Planned: <a href={screen({ review: c.id })}>{c.title}</a>
+            </p>
+          ))}
           <dl class="pairs">
             <dt>Owner</dt>
             <dd>{saved.owner || <span class="muted">none</span>}</dd>
@@ -345,6 +358,7 @@ function SegmentEditor({ env, segmentKey: key }: { env: string; segmentKey: stri
                 <MergeNotice
                   key={state.revision}
                   headline={`${authors || "Another user"} changed ${key}`}
+                  isRequest={Boolean(stored.request)}
                   changes={summarizeDiff("segment", saved, state.segment ?? {})}
                   draft={draft}
                   merge={(keepStored) => mergeSegment(env, saved, draft, state.segment ?? {}, keepStored)}

@@ -6,8 +6,10 @@ import { useLoaded } from "../server/loaded";
 import { ActionButton } from "../parts/act";
 import { Ago, Icon } from "../parts/basics";
 import { LoadState } from "../parts/load-state";
+import { usePreview } from "../parts/effect";
+import { listSegments as listMentioningSegments } from "../flags/mentions";
 import { environment, currentEnv } from "../server/store";
-import { listSegments, newSegment } from "./segment-dialogs";
+import { listSegments, newSegment, requestsUsing } from "./segment-dialogs";
 
 type ListedSegment = Awaited<ReturnType<typeof listSegments>>[number];
 
@@ -38,7 +40,11 @@ function SegmentRow({ state: { segment = {}, referrers = [], updatedAt } = {}, i
         </div>
       </th>
       <td>{joinCounts([included, "key"], [rules.length, "rule"], [excluded, "exclusion"]) || <span class="muted">none</span>}</td>
-      <td>{joinCounts([referrers.length - segmentCount, "flag"], [segmentCount, "segment"]) || <span class="muted">unused</span>}</td>
+      <td>
+        {joinCounts([referrers.length - segmentCount, "flag"], [segmentCount, "segment"]) || (
+          <span class="muted">{requestsUsing(currentEnv(), key).length > 0 ? "planned" : "unused"}</span>
+        )}
+      </td>
       <td class="owner" title={owner}>
         {owner}
       </td>
@@ -88,9 +94,13 @@ export function Segments() {
   const env = currentEnv();
   const list = useLoaded(() => listSegments(env), env, environment.value?.revision);
   const text = query.value.get("find") ?? "";
+  const members = usePreview(
+    async (signal) => (text.trim() ? (await listMentioningSegments(env, text.trim(), signal, true)).map((s) => s.key) : []),
+    [env, text.trim(), environment.value?.revision],
+  );
   const shown = (list.data ?? []).filter(({ state }) => {
     const { key, name, description, owner } = state?.segment ?? {};
-    return [key, name, description, owner].join(" ").toLowerCase().includes(text.trim().toLowerCase());
+    return members.data?.includes(key) || [key, name, description, owner].join(" ").toLowerCase().includes(text.trim().toLowerCase());
   });
   return (
     <>
@@ -120,12 +130,14 @@ export function Segments() {
                 id="filter"
                 type="search"
                 aria-label="Filter segments"
-                placeholder="Key, name or owner"
+                placeholder="Key, name, owner or member"
                 value={text}
                 onInput={(e) => navigate(href({ find: e.currentTarget.value || undefined }), true)}
               />
             </div>
-            {shown.length === 0 && <p class="muted">No segments match “{text}”.</p>}
+            {shown.length === 0 && (
+              <p class="muted">{members.pending ? "Searching…" : (members.error ?? `No segments match “${text}”.`)}</p>
+            )}
           </div>
           {shown.length > 0 && <SegmentTable segments={shown} />}
         </div>

@@ -10,6 +10,12 @@ import type { Procedures, ReadProcedure, WriteProcedure } from "./procedures";
  */
 export const token = signal("");
 
+/** The user that this tab shows. All tabs share one session, so the server rejects a write if the session has another user by now. */
+export const shownUser = signal("");
+
+/** The user of the session, while that is not shownUser. Otherwise it is "". */
+export const otherUser = signal("");
+
 /** The warnings of the user's latest writes, such as a scheduled change that they block. They are shown apart from any toast. */
 export const writeWarnings = signal<ProblemJson[]>([]);
 
@@ -98,9 +104,16 @@ async function send<Response>(procedure: keyof Procedures, request: object, sign
   if (tenant) {
     headers["X-Tenant-ID"] = tenant;
   }
+  const expectedUser = bearer === token.value && shownUser.value;
+  if (expectedUser) {
+    headers["Hoist-Expected-User"] = encodeURIComponent(expectedUser);
+  }
   const init = { method: "POST", headers, body: JSON.stringify(request), signal };
   const { answer, body } = await fetchJson(`../hoist.v1.${procedure}`, init, deadlinesMs[procedure] ?? defaultDeadlineMs);
   if (answer.ok) {
+    if (expectedUser === shownUser.value) {
+      otherUser.value = decodeURIComponent(answer.headers.get("Hoist-Actual-User") ?? "");
+    }
     return body as Response;
   }
   const error = body as ConnectError;

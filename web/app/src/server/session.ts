@@ -44,7 +44,9 @@ export async function signIn(credential: string, attempt = 1): Promise<void> {
   }
   if (status === 401 || status === 403) {
     const isMalformed = body.code === "AUTH_MALFORMED";
-    const cause = isMalformed ? "This is not a complete hoist token. A token begins with hst_." : body.detail?.replace(/^read token: /, "");
+    const cause = isMalformed
+      ? "This is not a complete hoist token. A token begins with hst_."
+      : body.detail?.replace(/^read token[^:]*: /, "");
     throw new ApiError(cause ? capitalized(cause) : "The server rejected this token.");
   }
   token.value = status === 200 ? (body.token ?? "") : credential;

@@ -1,6 +1,6 @@
 // The client-side cache of all flags in all environments. It polls the server for changes once a second.
-import { computed, signal } from "@preact/signals";
-import { api, ApiError, token, isNotFound, isUnauthenticated } from "./api";
+import { computed, effect, signal } from "@preact/signals";
+import { api, ApiError, token, isNotFound, isUnauthenticated, otherUser, shownUser } from "./api";
 import type { AuditRowJson } from "../api/hoist/v1/audit_pb";
 import type { ChangeJson } from "../api/hoist/v1/change_pb";
 import type { ClusterStatusResponseJson } from "../api/hoist/v1/cluster_pb";
@@ -37,6 +37,7 @@ export const undecided = signal<Pick<GetInboxResponseJson, "ownPromotions" | "ro
 export const latestRevision = signal("");
 /** The signed-in actor and its permissions. */
 export const self = signal<SelfResponseJson | undefined>(undefined);
+effect(() => void (shownUser.value = self.value?.actor?.id ?? ""));
 /** The session has ended while the UI was open, and not because the user signed out. */
 export const sessionEnded = signal(false);
 /** Why the cache is not up to date: the last poll has failed, or the current one is overdue. Otherwise it is "". */
@@ -230,7 +231,7 @@ export async function poll(): Promise<void> {
       followsAudit = last !== undefined;
     }
     const grants = (list: EnvironmentJson[]) => list.map((e) => [e.key, e.policy?.editorsMayKill]).join();
-    if (me || grants(before) !== grants(environments.value)) {
+    if (me || (!otherUser.value && grants(before) !== grants(environments.value))) {
       self.value = await (me ?? rights());
     }
     const written = latestRevision.value !== (answer.position?.revision ?? "");

@@ -214,7 +214,11 @@ export function Budget({ env, budget }: { env: string; budget: BudgetJson | unde
     </>
   );
   return (
-    <Section title="Error budget" about={!budget && "None. An error budget holds rollouts while too many requests fail."} actions={actions}>
+    <Section
+      title="Error budget"
+      about={!budget && "None. With an error budget, rollouts wait while too many requests fail."}
+      actions={actions}
+    >
       {budget && <BudgetFacts budget={budget} />}
     </Section>
   );

@@ -8,6 +8,7 @@ import { CheckField, formState } from "../parts/choices";
 import { errorText, openDialog, toast } from "../parts/dialog";
 import { TextField } from "../parts/fields";
 import { shownEnvironment } from "../shared/shown-objects";
+import { checkKey } from "../shared/values";
 import { environments, poll } from "../server/store";
 import { write } from "../server/write";
 import { readEnvironment, readEnvironments } from "./policy-form";
@@ -19,6 +20,7 @@ const NameField = ({ name, change }: { name: string; change: (name: string) => v
 
 /** addEnvironment fails if the key is taken. The API alone would accept that, so that a script can be repeated. */
 async function addEnvironment(key: string, name: string): Promise<void> {
+  checkKey(key);
   await write("EnvironmentService/Create", { key, name: name.trim(), write: { expectedRevision: "0" } }).catch((e: unknown) => {
     throw isTaken(e) ? new Error(`Environment ${key} already exists. Choose another key, or copy flags into it with a promotion.`) : e;
   });
@@ -84,6 +86,8 @@ async function copyPolicy(source: string, target: string): Promise<void> {
 
 export function cloneEnvironment(source: string): void {
   const form = formState({ name: "", withPolicy: false });
+  const opened = environments.value.find((e) => e.key === source) ?? { key: source };
+  const shown = shownEnvironment(opened, (e) => [e.declaredRevision, form.value.withPolicy && e.policy]);
   // Cloning takes several writes. After a failure, the next attempt continues with the step that failed.
   const done = new Map<string, { copied?: string }>();
   openDialog({
@@ -102,7 +106,7 @@ export function cloneEnvironment(source: string): void {
       </>
     ),
     action: "Clone",
-    shows: [],
+    shows: [shown],
     act: async (key) => {
       const progress = done.get(key) ?? {};
       if (!done.has(key)) {

@@ -1,4 +1,4 @@
-// Freezing and unfreezing environments. A freeze holds rollouts and schedules, but kills and aborts still work.
+// Freezing and unfreezing environments. During a freeze, rollouts and schedules wait, but kills and aborts still work.
 import { api } from "../server/api";
 import type { FreezeJson } from "../api/hoist/v1/rollout_pb";
 import { counted, listNames } from "../shared/format";

@@ -1,6 +1,6 @@
 // The dialog that adds or edits an integration, which the API calls a notification target.
 import { navigate, screen } from "../shared/address";
-import { api } from "../server/api";
+import { api, isTaken } from "../server/api";
 import type { NotificationSettingsJson, NotificationTargetJson } from "../api/hoist/v1/notification_pb";
 import { fieldSaver } from "../shared/field-save";
 import { formState, SelectField, TermsField } from "../parts/choices";
@@ -236,7 +236,9 @@ export function editIntegration(target?: NotificationTargetJson): void {
         settingsChanged(`Saved: ${target.key}`);
         return;
       }
-      await write("NotificationService/Create", request);
+      await write("NotificationService/Create", request).catch((e: unknown) => {
+        throw isTaken(e) ? new Error(`An integration named ${request.key} already exists. Choose another name, or edit that one.`) : e;
+      });
       navigate(screen({ at: "settings", section: "integrations", integration: request.key }));
       settingsChanged(`Added: ${request.key}. Send a test to check the URL.`);
     },

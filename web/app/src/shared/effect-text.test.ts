@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { arrangeEffect, combineEffects, effectLine } from "./effect-text";
+import { arrangeEffect, effectLine } from "./effect-text";
 
 const row = { flag: "a", who: "everyone", before: "`off`", after: "`on`", sentence: "Everyone gets `on` instead of `off`." };
 const written = [{ key: "a", events: ["changed"] }];
@@ -33,15 +33,4 @@ test("effectLine: shows times in the browser's zone, and counts the other rows",
     effectLine({ rows: [{ ...row, start: "2099-03-01T05:00:00Z" }, row], flags: written }),
     "From 1 March 2099, 14:00 +09:00: everyone gets `on` instead of `off`. The effect has 1 more row.",
   );
-});
-
-test("combineEffects: joins the rows, and says how many flags were not examined", () => {
-  const effects = ["a", "b"].map((key) => ({ rows: [{ ...row, flag: key }], flags: [{ key, events: ["deleted"] }] }));
-  assert.deepEqual(arrangeEffect(combineEffects(effects.slice(0, 1), 0)).brief.lines, [row.sentence]);
-  const { table, lines } = arrangeEffect(combineEffects(effects, 2)).brief;
-  assert.deepEqual(
-    table?.map(([flag]) => flag),
-    ["Flag", "`a`", "`b`"],
-  );
-  assert.deepEqual(lines, ["The effect is partial: 2 more flags could not be examined."]);
 });

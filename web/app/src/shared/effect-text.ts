@@ -80,15 +80,3 @@ export function effectLine(effect: EffectJson): string {
   const omitted = rest.length > 0 ? [`The effect has ${counted(rest.length, "more row")}.`] : [];
   return [rowSentence(first, namesFlag(effect, [first])), ...omitted, ...(effect.notes ?? [])].join(" ");
 }
-
-/** combineEffects joins the effects of separate writes into that of one write. unexamined counts the writes without a dry run. */
-export function combineEffects(effects: EffectJson[], unexamined: number): EffectJson {
-  const distinct = <T>(items: T[]) => [...new Map(items.map((item) => [JSON.stringify(item), item])).values()];
-  const gap = unexamined > 0 ? [`The effect is partial: ${counted(unexamined, "more flag")} could not be examined.`] : [];
-  return {
-    summary: distinct([...effects.map((e) => e.summary), ...gap]).join("\n"),
-    flags: effects.length > 1 || unexamined > 0 ? [] : effects[0]?.flags,
-    rows: distinct(effects.flatMap((e) => e.rows ?? [])),
-    notes: distinct([...effects.flatMap((e) => e.notes ?? []), ...gap]),
-  };
-}

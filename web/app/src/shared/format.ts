@@ -1,4 +1,5 @@
 // Formats server strings for display.
+import { formatInstant } from "./local-time";
 
 /** duration formats "1h30m0s" as "1 h 30 min". It returns other text unchanged. */
 export function duration(text: string): string {
@@ -10,6 +11,9 @@ export function duration(text: string): string {
 /** reasonOf returns the reason that a user gave for an audit event. It omits the messages of the scheduler and the rollout controller. */
 export function reasonOf({ verb = "", reason = "", actor }: { verb?: string; reason?: string; actor?: { kind?: string } }): string {
   const controller = /^(rollout|guard)\./.test(verb) && (actor?.kind === "system" || /^rollout\.(supersede|gates)/.test(verb));
+  if (verb.startsWith("environment.")) {
+    return reason.replace(/"(\d{4}-\S+Z)"/g, (_, at: string) => formatInstant(at)); // the server appends the end of a freeze in UTC
+  }
   return verb === "schedule.move" || controller ? "" : reason;
 }
 

@@ -93,9 +93,18 @@ function offsetMs(time: number, timeZone: string): number {
   return (sign === "-" ? -1 : 1) * (Number(hours) * 60 + Number(minutes)) * 60_000;
 }
 
-/** toLocalInput returns the value of a DateTimeInput for an instant. */
-export function toLocalInput(at: string | undefined, zone = localZone()): string {
-  const time = Date.parse(at ?? "");
+/** knownZone returns a zone if the browser knows it, and otherwise the browser's. The server stores any name with a request. */
+function knownZone(zone: string | undefined): string {
+  try {
+    return zone ? (offsetMs(0, zone), zone) : localZone();
+  } catch {
+    return localZone();
+  }
+}
+
+/** toLocalInput returns the value of a DateTimeInput for an instant, in the zone in which it was planned if there is one. */
+export function toLocalInput(at: string | undefined, planned?: string): string {
+  const [time, zone] = [Date.parse(at ?? ""), knownZone(planned)];
   return at ? inZone(new Date(time + offsetMs(time, zone)).toISOString().slice(0, 16), zone) : "";
 }
 
@@ -109,7 +118,8 @@ export function fromLocalInput(value: string): string | undefined {
     return undefined;
   }
   const candidates = [asUtc - day, asUtc + day].map((near) => parseInstant(new Date(asUtc - offsetMs(near, zone)).toISOString()));
-  return candidates.find((at) => at && toLocalInput(at, zone) === value);
+  const wanted = value.includes("T24:00") ? inZone(new Date(asUtc).toISOString().slice(0, 16), zone) : value; // the end of that day
+  return candidates.find((at) => at && toLocalInput(at, zone) === wanted);
 }
 
 /** parseTimeOfDay returns a time such as "09:30" for "9:30", "0930" or "9.30 am", or undefined if the text is not a time. */

@@ -12,7 +12,8 @@ const valueOf = (flag: FlagJson, variant: string | undefined) => JSON.stringify(
 /** releasesDefault reports whether a flag gives its feature to all users who match no rule, and the saved flag does not. */
 function releasesDefault({ status, flag: saved = {} }: FlagStateJson, flag: FlagJson): boolean {
   const [was, is] = [saved.default?.variant, flag.default?.variant];
-  const isNew = status === "off" || (status === "on" && was !== is && valueOf(saved, was) !== valueOf(flag, is)); // a rename is not new
+  // Users who had another variant of the feature get nothing new, and neither do those whose variant is only renamed.
+  const isNew = status === "off" || (status === "on" && !isFeature(saved, was) && valueOf(saved, was) !== valueOf(flag, is));
   return Boolean(flag.enabled) && isFeature(flag, is) && isNew;
 }
 

@@ -26,6 +26,6 @@ export function describeStepEvent(row: AuditRowJson, r: RolloutJson | undefined)
   if (from?.first !== to?.first) {
     return { label: `${e.move === "advance" ? "Rollout" : `${action},`} advanced from ${audience(from)} to ${audience(to)}${override}` };
   }
-  const state = e.kind === "paused" ? "Rollout waiting" : e.kind === "holding" ? "Rollout holding" : "Rollout continued";
+  const state = e.kind === "paused" || e.kind === "holding" ? "Rollout waiting" : "Rollout continued";
   return { label: `${e.move === "advance" ? state : action} at ${audience(to)}${override}`, sameAudience: true };
 }

@@ -31,7 +31,8 @@ interface Difference {
 /** Shown holds a value as the user sees it. Render from value, so that a confirmation that asks again shows the new state. */
 export class Shown<T> {
   private readonly current: Signal<T>;
-  private seenAt = latestRevision.peek();
+  /** The value reflects at least the writes up to this revision. */
+  seenAt = latestRevision.peek();
 
   constructor(
     value: T,

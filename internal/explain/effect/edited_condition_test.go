@@ -247,7 +247,7 @@ func TestDescribe_NamesKeysOfSegmentUpToOneMiB(t *testing.T) {
 }
 
 // An edit of a long list is stored as a delta. The last full record lacks that edit, so the effect must not be derived from it.
-func TestDescribe_DoesNotResolveKeysOfLongListAfterEdit(t *testing.T) {
+func TestDescribe_CountsEarlierEditOfLongList(t *testing.T) {
 	long, members := numberKeys(1024), ruleJSON("members", "on", inBeta)
 	afterEdit := func(name, want string, write fsm.Command) effectCase {
 		return newCase(name, want, putBeta(includeField(long)), putF("off", members),
@@ -255,8 +255,8 @@ func TestDescribe_DoesNotResolveKeysOfLongListAfterEdit(t *testing.T) {
 	}
 	checkSentences(
 		t,
-		afterEdit("the list is replaced", "Users who are now in segment `beta` get `on` instead of `off`. "+
-			"Users who are no longer in segment `beta` get `off` instead of `on`.", putBeta(includeField(long+"u1"))),
+		afterEdit("the list is replaced", "The user whose `targetingKey` is `u1` gets `on`. "+
+			"The user whose `targetingKey` is `u0` gets `off`.", putBeta(includeField(long+"u1"))),
 		afterEdit(
 			"a rule lists the added key",
 			"The user whose `targetingKey` is `u0` gets `on`.",

@@ -83,7 +83,11 @@ type faultProxy struct {
 func newFaultProxy(t *testing.T, target string) *faultProxy {
 	addresses, err := freeport.Addresses(1)
 	require.NoError(t, err)
-	p := &faultProxy{t: t, address: addresses[0], target: target}
+	return newFaultProxyAt(t, addresses[0], target)
+}
+
+func newFaultProxyAt(t *testing.T, address, target string) *faultProxy {
+	p := &faultProxy{t: t, address: address, target: target}
 	p.clearFaults()
 	t.Cleanup(p.closePort)
 	return p

@@ -255,7 +255,8 @@ class Getters:
         result, age = self._evaluate_safely(state, kind, key, about), state.age
         record = state.snapshot.flags.get(key) if isinstance(key, str) and not result.error_code else None
         flag = record and (record.compiled or record.load())
-        details: Details[K | T] = Details(
+        details: Details[K | T] = Details.__new__(Details)
+        vars(details).update(  # the constructor of a frozen dataclass would cost more than the evaluation
             key=key,
             value=result.value if isinstance(result.value, kind) else default,
             variant=result.variant,

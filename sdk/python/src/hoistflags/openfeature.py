@@ -30,6 +30,7 @@ _EVENTS = {
     "CHANGED": ProviderEvent.PROVIDER_CONFIGURATION_CHANGED,
     "ERROR": ProviderEvent.PROVIDER_ERROR,
 }
+_REASONS = dict(Reason.__members__)
 
 
 class HoistProvider(AbstractProvider):
@@ -147,10 +148,14 @@ def _context(context: EvaluationContext | None) -> Context:
 def _resolution(details: Details[T]) -> FlagResolutionDetails[T]:
     if details.error_code:
         return FlagResolutionDetails(details.value, ErrorCode[details.error_code], details.error, Reason.ERROR)
-    origin = {name: text for name, text in (("hoist.rule", details.rule_id), ("hoist.label", details.label)) if text}
+    metadata = {**details.metadata, "hoist.revision": details.revision}  # as over OFREP
+    if details.rule_id:
+        metadata["hoist.rule"] = details.rule_id
+    if details.label:
+        metadata["hoist.label"] = details.label
     return FlagResolutionDetails(
         details.value,
-        reason=Reason.__members__.get(details.reason, details.reason),
+        reason=_REASONS.get(details.reason, details.reason),
         variant=details.variant or None,
-        flag_metadata={**details.metadata, "hoist.revision": details.revision, **origin},  # as over OFREP
+        flag_metadata=metadata,
     )

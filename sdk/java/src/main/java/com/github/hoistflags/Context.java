@@ -39,10 +39,14 @@ public final class Context {
   Object inspectedBy;
 
   private Context(Builder builder) {
-    root =
-        Value.object(
-            Arrays.copyOf(builder.names, builder.size),
-            Arrays.copyOf(builder.values, builder.size));
+    // For a few elements, a loop is faster than Arrays.copyOf.
+    String[] names = new String[builder.size];
+    Value[] values = new Value[builder.size];
+    for (int i = 0; i < names.length; i++) {
+      names[i] = builder.names[i];
+      values[i] = builder.values[i];
+    }
+    root = Value.object(names, values);
     keyHead = root.keyHead();
     keyTail = root.keyTail();
     problems = builder.converter.problems();

@@ -34,6 +34,8 @@ final class Counter {
    */
   private static final int SAMPLE_ATTEMPTS = 2000;
 
+  private static final int SHAPE_SLOTS = 61;
+
   private final boolean sampleContexts;
 
   /** By flag and variant. Entries are never removed, because results refer to them. */
@@ -190,6 +192,12 @@ final class Counter {
      */
     private final Map<String, Set<String>> types = new ConcurrentHashMap<>();
 
+    /**
+     * The hashes of recent contexts' names and types. An application builds many contexts of few
+     * shapes. A race only repeats an inspection.
+     */
+    private final int[] shapes = new int[SHAPE_SLOTS];
+
     /** The JSON of the first distinct users, by targeting key. Guarded by this. */
     private final Map<String, String> samples = new HashMap<>();
 
@@ -203,8 +211,13 @@ final class Counter {
       if (context.invalid) {
         return;
       }
-      for (int i = 0; i < context.root.size(); i++) {
-        addType(context.root.nameAt(i), context.root.valueAt(i).type());
+      int shape = context.root.shapeHash();
+      int slot = Math.floorMod(shape, SHAPE_SLOTS);
+      if (shapes[slot] != shape) {
+        shapes[slot] = shape;
+        for (int i = 0; i < context.root.size(); i++) {
+          addType(context.root.nameAt(i), context.root.valueAt(i).type());
+        }
       }
       if (attempts > 0 && context.root.size() > 0) {
         sample(context);

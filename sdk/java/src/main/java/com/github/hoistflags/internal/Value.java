@@ -196,6 +196,16 @@ public final class Value {
     return items[index];
   }
 
+  /** Returns a hash of the names and kinds of an object's fields. */
+  public int shapeHash() {
+    int hash = 1;
+    for (int i = 0; i < names.length; i++) {
+      // Another multiplier than String's, so that a name and a kind do not cancel each other out.
+      hash = ((hash + names[i].hashCode()) * 0x9e3779b1 + items[i].kind.ordinal()) * 0x9e3779b1;
+    }
+    return hash;
+  }
+
   /** Returns the name that the operator {@code type} and usage reports use. */
   public String type() {
     return switch (kind) {

@@ -296,7 +296,9 @@ public final class HoistProvider extends EventProvider {
       return Context.empty();
     }
     Context.Builder builder = Context.builder(context.getTargetingKey());
-    context.asUnmodifiableMap().forEach((name, value) -> builder.set(name, toObject(value)));
+    for (String name : context.keySet()) { // OpenFeature would build these keys for a map too.
+      builder.set(name, toObject(context.getValue(name)));
+    }
     return builder.build();
   }
 

@@ -140,6 +140,9 @@ func (s *session) checkBudget(now time.Time, env *fsm.Environment) time.Time {
 		if err != nil {
 			return now.Add(proposal.RetryDelay)
 		}
+		if why := probe.burn.Failing; why != "" {
+			s.controller.Logger.Warn("cannot measure an error budget", "tenant", at.tenant, "environment", at.environment, "why", why)
+		}
 		probe.burn = nil
 	case probe.inFlight:
 		return now.Add(proposal.IdleInterval) // the result wakes the loop

@@ -87,6 +87,16 @@ func TestApply_NewRuleOvertakesOnlyDeclaredTargets(t *testing.T) {
 	mustRun(t, "export", "-f", overtaking)
 }
 
+func TestApply_DoesNotNameCreationAsNewerWrite(t *testing.T) {
+	t.Parallel()
+	startDevServer(t)
+	commitReports(t, freePlanOff, "")
+	mustRun(t, "flag", "rule", "disable", "reports", "free")
+	warnings := runHoist(t, "apply", writeReports(t, strings.Replace(freePlanOff, "free", "basic", 1), "")).Stderr
+	require.Contains(t, warnings, "was changed by")
+	require.NotContains(t, warnings, "was created by")
+}
+
 func TestPromotion_NamesEachKeptWrite(t *testing.T) {
 	t.Parallel()
 	startDevServer(t)

@@ -117,7 +117,12 @@ func TestRecipes_DecideRollouts_Long(t *testing.T) {
 	const basic = "Basic aG9pc3Q6dGhlLXNlY3JldA=="
 	prometheus, influxDB := startPrometheus(t), startInfluxDB(t)
 	recipes := map[string]recipe{
-		"Metric sources": {nil, []string{"^POST /api/v1/query([?]nocache=1)? ", "variant%3D%22new%22"}, prometheus, "parse error"},
+		"Metric sources": {
+			nil,
+			[]string{"^POST /api/v1/query([?]nocache=1)? ", "variant%3D%22new%22|query=count%28"},
+			prometheus,
+			"parse error",
+		},
 		"Datadog": {
 			nil,
 			[]string{

@@ -165,7 +165,7 @@ func TestParseCondition_NotesPlausibleMistakes(t *testing.T) {
 		`total = 1,500`, `signup = 2024-01-01`, `email matches /acme/`, `app_version >= 3.2`, `country in DE，AT`,
 		`ios >= 17.10`, `total = 9,99`, `company = Smith, Inc.`, `plan = None`, `plan = $PLAN`, `plan = ${PLAN}`, `user in 10%`,
 		`beta = yes`, `email matches admin*`, `id matches test-*-eu`, `ios >= 17.9`, `macOS lt 10.9`, `user.plan = pro`,
-		`account.plan = pro`,
+		`account.plan = pro`, `ip in 192.0.2.7`,
 	} {
 		t.Run(text, func(t *testing.T) {
 			_, note, err := parseCondition(text)

@@ -97,7 +97,7 @@ test("view as user: keeps the value of a config short", async (t) => {
   const hoist = await start(t, [{ key: "limits", kind: "config", type: "object", value }]);
   const page = await open(t, hoist, "env=dev&at=try&user.targetingKey=u1");
   const { height } = await page.locator(".results-by-flag tbody tr").boundingBox();
-  assert.ok(height < 70, `the row is ${height} pixels high`);
+  assert.ok(height < 50, `the row is ${height} pixels high`);
 });
 
 test("restore: does not promise a target whose end date has passed", async (t) => {

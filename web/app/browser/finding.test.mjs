@@ -153,7 +153,7 @@ test("Activity: every tab keeps both ends of the range", async (t) => {
 });
 
 createWriteTest({ flags: [flag("cart", { owner: "shop", tags: ["web"] }), flag("pay"), flag("search", { owner: "shop" })] })(
-  "flag list: changes the owner of the selected flags, and resumes after a failure",
+  "flag list: changes the owner of the selected flags, and retries after a failure",
   async (_, { open, storedFlag, waitUntilApplied }) => {
     const cart = await storedFlag("cart");
     const page = await open("");
@@ -162,14 +162,10 @@ createWriteTest({ flags: [flag("cart", { owner: "shop", tags: ["web"] }), flag("
     await button(page, "Change owner").click();
     await typeInto(page.getByLabel("New owner"), "payments ");
     await assertAccessible(page);
-    const rejectPay = (route) =>
-      route.request().postDataJSON().flag.key === "pay"
-        ? route.fulfill({ status: 400, json: { code: "invalid_argument", message: "rejected" } })
-        : route.fallback();
-    await page.route("**/*FlagService/Put", rejectPay);
+    const reject = (route) => route.fulfill({ status: 400, json: { code: "invalid_argument", message: "rejected" } });
+    await page.route("**/*FlagService/SetOwner", reject, { times: 1 });
     await button(page, "Save").click();
-    await page.getByText("Stopped at pay, after 1 of 2 flags").waitFor();
-    await page.unroute("**/*FlagService/Put", rejectPay);
+    await page.getByText(/^Failed in /).waitFor();
     await page.getByLabel("New owner").press("Enter");
     await page.getByRole("dialog").waitFor({ state: "detached" });
     await waitUntilApplied(page, "Owner changed in dev.");

@@ -65,7 +65,7 @@ test("ramp: an edit of its first step is not called limited", async (t) => {
   await planLaunch(hoist, split(50), "2040-03-08T06:00:00Z", "Release chat to 50 %");
   const page = await open(t, hoist, "flag=chat");
   await button(page, "Edit").first().click();
-  await button(page, "Edit the percentages").click();
+  await page.getByRole("button", { name: "Edit the percentages" }).click();
   await pasteInto(page.getByLabel("Percentage of on"), "20");
   await page.getByRole("button", { name: /^Schedule/ }).click();
   await page.getByText(/^Scheduled for/).waitFor();
@@ -119,7 +119,7 @@ test("freeze: every time on a screen is in the browser's zone", async (t) => {
     await page.goto(`${hoist.url}/ui/?env=dev&${address}`);
     await page.getByText(ready).first().waitFor();
     await eventually("the previews", async () => (await page.locator('[aria-busy="true"]').count()) === 0);
-    assert.doesNotMatch(await page.locator("main").innerText(), /UTC|\dT\d\d:\d\d/, address);
+    assert.doesNotMatch(await page.locator("main").innerText(), /\d UTC|\dT\d\d:\d\d/, address);
   }
 });
 

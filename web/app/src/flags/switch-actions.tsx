@@ -82,7 +82,7 @@ export const isKillable = (flag: FlagJson | undefined): boolean => Boolean(flag 
 /** SelectedFlags names the flags of a write that has several. */
 const SelectedFlags = ({ keys }: { keys: string[] }) =>
   keys.length > 1 ? (
-    <p>
+    <p class="key-list">
       This is one write: <PagedNames names={keys} pageSize={10} />
     </p>
   ) : null;
@@ -117,7 +117,6 @@ export function kill(env: string, keys: string[], done?: () => void): void {
         {!staleSeconds.value && <WriteEffect dryRun={preview} />}
       </>
     ),
-    wide: isBulk,
     get text() {
       return staleSeconds.value
         ? "This server cannot reach enough other servers, so the kill may fail."

@@ -90,8 +90,8 @@ export function ResultsByFlag({ evaluations, states, missingNames, user }: Props
                 <th scope="row">
                   <a href={screen({ flag: key })}>{key}</a>
                 </th>
-                <td>
-                  <Variant name={flag.kind === "config" ? abbreviated(valueText(evaluation.value), 40) || '""' : evaluation.variant} />
+                <td class={flag.kind === "config" ? "config-result" : undefined}>
+                  <Variant name={flag.kind === "config" ? abbreviated(valueText(evaluation.value)) || '""' : evaluation.variant} />
                   {missing && ` without ${missing}`}
                 </td>
                 <td class="muted">{describeReason(evaluation, flag, user)}</td>

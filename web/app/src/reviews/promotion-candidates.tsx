@@ -112,15 +112,15 @@ export function Candidates({ of: all, source, target, allowed, failures, effect,
               ) : (
                 <Summary candidate={c} />
               )}
-              {isLeftOut(ownItem(c)) && allowed && (
-                <span class="last-write">
-                  Instead of forcing it, you can <a href={screen({ env: target, flag: c.key })}>make the change in {target}</a>.
-                </span>
-              )}
               {failure ? (
                 <span class="last-write undone">{describeWarning(failure)}</span>
               ) : (
                 <LastWrites item={ownItem(c) ?? { lastWrite: c.items[0]?.lastWrite }} />
+              )}
+              {isLeftOut(ownItem(c)) && allowed && (
+                <span class="last-write">
+                  Instead of forcing it, you can <a href={screen({ env: target, flag: c.key })}>make the change in {target}</a>.
+                </span>
               )}
             </>
           );

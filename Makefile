@@ -476,8 +476,8 @@ $(GROWTHBOOK_JAVA):
 	git -c advice.detachedHead=false clone -q -b v$(@:bin/growthbook-java-%=%) $(GROWTHBOOK_GIT) $@
 	cd bench/java/growthbook && $(MVN) install || { rm -rf $(CURDIR)/$@; exit 1; }
 
-bench-java: build package-java $(GROWTHBOOK_JAVA) ## Time the Java SDK with JMH beside those of LaunchDarkly, Unleash and GrowthBook, in about three minutes
-	cd bench/java && $(MVN) -Dhoist.version=$$(../../tools/version.sh maven) package && HOIST_BINARY=$(abspath $(BIN)) java -cp 'target/classes:target/lib/*' com.github.hoistflags.bench.Main $(JMH)
+bench-java: build package-java $(GROWTHBOOK_JAVA) ## Time the Java SDK beside those of LaunchDarkly, Unleash and GrowthBook, in about a minute
+	cd bench/java && $(MVN) -Dhoist.version=$$(../../tools/version.sh maven) package && HOIST_BINARY=$(abspath $(BIN)) java --enable-native-access=ALL-UNNAMED -Dslf4j.internal.verbosity=ERROR -cp 'target/classes:target/lib/*' com.github.hoistflags.bench.Main
 
 sizing: build ## Measure large installations and write their table in bench/README.md
 	cd bench && $(GO) run ./tables -hoist ../$(BIN) -doc ../docs/reference/benchmarks.md -only growth

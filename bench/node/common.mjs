@@ -25,7 +25,7 @@ export const SHAPES = {
 };
 
 /** Runs a job against `hoist dev` with boolean flags, given as pairs of key and shape. */
-export async function withHoist(shapes, job) {
+export async function withHoist(shapes, job, segments = []) {
   const variants = [
     { key: 'on', value: true },
     { key: 'off', value: false },
@@ -41,7 +41,7 @@ export async function withHoist(shapes, job) {
   }));
   const stops = [];
   try {
-    await job(await startHoist({ after: (stop) => stops.push(stop) }, { flags }));
+    await job(await startHoist({ after: (stop) => stops.push(stop) }, { flags, segments }));
   } finally {
     for (const stop of stops) await stop();
   }

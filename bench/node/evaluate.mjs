@@ -1,37 +1,68 @@
 // The Node SDK beside the official ones of LaunchDarkly, Unleash and GrowthBook: make bench-node
 //
-// Each is asked as an application does it, among 1,000 flags. Their analytics are off; hoist follows a real server and notes usage.
+// Each has the flags and users of bench/gosdk. The others count nothing; hoist follows a real server, with default settings and a rollout.
 import assert from 'node:assert/strict';
+import { setTimeout as sleep } from 'node:timers/promises';
 import { GrowthBookClient } from '@growthbook/growthbook';
 import launchDarkly from '@launchdarkly/node-server-sdk';
+import { LaunchDarklyProvider } from '@launchdarkly/openfeature-node-server';
+import { OpenFeature } from '@openfeature/server-sdk';
 import { InMemStorageProvider, Unleash } from 'unleash-client';
 import { Client } from '../../sdk/node/dist/src/index.js';
+import { HoistProvider } from '../../sdk/node/dist/src/openfeature.js';
 import { COUNTRIES, median, range, SHAPES, withHoist } from './common.mjs';
 
-const ROUNDS = 7;
-const ROUND_MS = Number(process.env.ROUND_MS ?? 200);
-const LISTED = range(10_000).map((i) => `user-${i}`);
-const USERS = LISTED.filter((_, i) => i % 10 === 0);
-// The share of users for whom each flag is on. Of the five rules the last one matches.
-const QUESTIONS = { static: 1, 'five-rules': 1, split: 0.5, 'list-of-10000': 1 };
+const WARM_UP_ROUNDS = 10;
+const ROUNDS = 21;
+const ROUND_MS = 10;
+const MEMBERS = range(10_000).map((i) => `user-${i}`);
+const USERS = MEMBERS.filter((_, i) => i % 50 === 49);
+/** Of the five rules, the last matches. */
+const FLAGS = ['static', 'five-rules', 'split', 'segment'];
+const ROLLING = 'flag-0';
 
-/** The definitions of the questions, filled up with static ones. */
-const thousand = (flags) => [...Object.entries(flags), ...range(996).map((i) => [`flag-${i}`, flags.static])];
+/** Returns pairs of key and definition, with 1,000 further flags. */
+const withOthers = (flags, other) => [...Object.entries(flags), ...range(1000).map((i) => [`flag-${i}`, other])];
 
-async function openHoist(server) {
-  const client = await Client.open(server.options);
-  const contexts = USERS.map((targetingKey) => ({ targetingKey, country: 'NL', plan: 'pro' }));
-  return { contexts, ask: (key, context) => client.boolean(key, false, context), close: () => client.close() };
+const hoistContext = (targetingKey) => ({ targetingKey, plan: 'pro', country: 'NL', age: 30, beta: true });
+
+/** A row is one way to call an SDK. `call` returns a flag's value for a user, and `around` runs a round of calls. */
+const row = (sdk, context, call, around = (round) => round()) => ({ sdk, context, call, around });
+
+function plainRows(sdk, newContext, evaluate) {
+  const known = newContext(USERS.at(-1));
+  return [row(sdk, 'reused', (key) => evaluate(key, known)), row(sdk, 'new', (key, user) => evaluate(key, newContext(user)))];
 }
 
-async function openLaunchDarkly() {
+async function openFeatureRow(sdk, provider) {
+  await OpenFeature.setProviderAndWait(sdk, provider);
+  const client = OpenFeature.getClient(sdk);
+  return row(sdk, 'new, through OpenFeature', (key, user) => client.getBooleanValue(key, false, hoistContext(user)));
+}
+
+async function hoistRows(server, client) {
+  const inRequest = (round) => client.countRequest(round); // the scope that the middleware opens too
+  inRequest(() => {});
+  await client.flush();
+  await server.run(`rollout start ${ROLLING} --hold 24h`);
+  const label = () => inRequest(() => client.booleanDetails(ROLLING, false, hoistContext('ann')).label);
+  while (!label()) await sleep(10);
+  assert.match(label(), /\+requests$/);
+  return [
+    ...plainRows('hoist', hoistContext, (key, context) => client.boolean(key, false, context)),
+    row('hoist', 'new, in a request', (key, user) => client.boolean(key, false, hoistContext(user)), inRequest),
+    await openFeatureRow('hoist', new HoistProvider(client)),
+  ];
+}
+
+async function launchDarklyRows() {
   const data = new launchDarkly.integrations.TestData();
   const rules = COUNTRIES.map((country) => ({
     id: country,
     variation: 0,
     clauses: [{ attribute: 'country', op: 'in', values: [country] }],
   }));
-  for (const [key, flag] of thousand({
+  const flags = {
     static: { fallthrough: { variation: 0 } },
     'five-rules': { rules },
     split: {
@@ -44,73 +75,99 @@ async function openLaunchDarkly() {
         },
       },
     },
-    'list-of-10000': { targets: [{ variation: 0, values: LISTED }] },
-  })) {
+    segment: { rules: [{ id: 'members', variation: 0, clauses: [{ attribute: '', op: 'segmentMatch', values: ['members'] }] }] },
+  };
+  await data.usePreconfiguredSegment({ key: 'members', version: 1, included: MEMBERS });
+  for (const [key, flag] of withOthers(flags, {})) {
     await data.usePreconfiguredFlag({ key, on: true, salt: 'salt', variations: [true, false], fallthrough: { variation: 1 }, ...flag });
   }
-  const client = launchDarkly.init('bench', { updateProcessor: data.getFactory(), sendEvents: false, diagnosticOptOut: true });
-  await client.waitForInitialization({ timeout: 10 });
-  const contexts = USERS.map((key) => ({ kind: 'user', key, country: 'NL', plan: 'pro' }));
-  return { contexts, ask: (key, context) => client.variation(key, context, false), close: () => client.close() };
+  const provider = new LaunchDarklyProvider('bench', { updateProcessor: data.getFactory(), sendEvents: false, diagnosticOptOut: true });
+  const throughOpenFeature = await openFeatureRow('LaunchDarkly', provider);
+  const client = provider.getClient();
+  const newContext = (key) => ({ kind: 'user', key, plan: 'pro', country: 'NL', age: 30, beta: true });
+  return [...plainRows('LaunchDarkly', newContext, (key, context) => client.boolVariation(key, context, false)), throughOpenFeature];
 }
 
-async function openUnleash(server) {
+async function unleashRows(server) {
   const among = (contextName, values) => ({ name: 'default', constraints: [{ contextName, operator: 'IN', values }] });
-  const data = thousand({
+  const flags = {
     static: [],
     'five-rules': COUNTRIES.map((country) => among('country', [country])),
     split: [{ name: 'flexibleRollout', parameters: { rollout: '50', stickiness: 'userId', groupId: 'split' } }],
-    'list-of-10000': [among('userId', LISTED)],
-  }).map(([name, strategies]) => ({ name, enabled: true, strategies }));
+    segment: [among('userId', MEMBERS)],
+  };
+  const data = withOthers(flags, []).map(([name, strategies]) => ({ name, enabled: true, strategies }));
   // It demands a URL, and without an interval never asks it.
   const offline = { url: server.addr, refreshInterval: 0, disableMetrics: true, storageProvider: new InMemStorageProvider() };
   const client = new Unleash({ appName: 'bench', bootstrap: { data }, ...offline });
   await new Promise((resolve) => client.once('ready', resolve));
-  const contexts = USERS.map((userId) => ({ userId, properties: { country: 'NL', plan: 'pro' } }));
-  return { contexts, ask: (key, context) => client.isEnabled(key, context), close: () => client.destroy() };
+  const newContext = (userId) => ({ userId, properties: { plan: 'pro', country: 'NL', age: 30, beta: 'true' } });
+  return plainRows('Unleash', newContext, (key, context) => client.isEnabled(key, context));
 }
 
-function openGrowthBook() {
-  const features = Object.fromEntries(
-    thousand({
-      static: { defaultValue: true },
-      'five-rules': { defaultValue: false, rules: COUNTRIES.map((country) => ({ condition: { country }, force: true })) },
-      split: { defaultValue: false, rules: [{ coverage: 0.5, hashVersion: 2, force: true }] },
-      'list-of-10000': { defaultValue: false, rules: [{ condition: { id: { $in: LISTED } }, force: true }] },
-    }),
-  );
-  const client = new GrowthBookClient().initSync({ payload: { features } });
-  const contexts = USERS.map((id) => ({ attributes: { id, country: 'NL', plan: 'pro' } }));
-  return { contexts, ask: (key, context) => client.isOn(key, context), close: () => client.destroy() };
+function growthBookRows() {
+  const flags = {
+    static: { defaultValue: true },
+    'five-rules': { defaultValue: false, rules: COUNTRIES.map((country) => ({ condition: { country }, force: true })) },
+    split: { defaultValue: false, rules: [{ coverage: 0.5, hashVersion: 2, force: true }] },
+    segment: { defaultValue: false, rules: [{ condition: { id: { $in: MEMBERS } }, force: true }] },
+  };
+  const client = new GrowthBookClient().initSync({ payload: { features: Object.fromEntries(withOthers(flags, { defaultValue: false })) } });
+  const newContext = (id) => ({ attributes: { id, plan: 'pro', country: 'NL', age: 30, beta: true } });
+  return plainRows('GrowthBook', newContext, (key, context) => client.isOn(key, context));
 }
 
-/** Nanoseconds for one evaluation. The answers are checked, so that none is fast by being wrong. */
-async function measure({ ask, contexts }, question) {
-  let [asked, on] = [0, 0];
-  const began = performance.now();
-  for (; performance.now() - began < ROUND_MS || asked === 0; asked += contexts.length) {
-    for (const context of contexts) {
-      const answer = ask(question, context);
-      if (typeof answer === 'boolean' ? answer : await answer) on++; // LaunchDarkly answers with promises
-    }
+/** Returns the number of users who get true. */
+async function callForUsers({ call }, key) {
+  let served = 0;
+  for (const user of USERS) {
+    const value = call(key, user);
+    if (typeof value === 'boolean' ? value : await value) served++; // LaunchDarkly and OpenFeature return promises
   }
-  assert.ok(Math.abs(on / asked - QUESTIONS[question]) < 0.06, `${question} is on for ${on} of ${asked}`);
-  return ((performance.now() - began) * 1e6) / asked;
+  return served;
 }
 
-const listed = { rules: [{ id: 'listed', if: [{ attribute: 'targetingKey', operator: 'in', values: LISTED }], then: { variant: 'on' } }] };
-await withHoist(thousand({ ...SHAPES, 'list-of-10000': listed }), async (server) => {
-  const sdks = [await openHoist(server), await openLaunchDarkly(), await openUnleash(server), openGrowthBook()];
-  // Every shape is seen first, as in an application. Code that has seen only one is compiled to be faster than that.
-  for (const question in QUESTIONS) for (const sdk of sdks) await measure(sdk, question);
-  console.log(`| ns, Node ${process.versions.node} | hoist | LaunchDarkly | Unleash | GrowthBook |\n|---|--:|--:|--:|--:|`);
-  for (const question in QUESTIONS) {
-    const times = sdks.map(() => []);
-    for (let round = 0; round < ROUNDS; round++) {
+/** Checks the results, so that no SDK is fast by being wrong. */
+async function check(row, key) {
+  const fraction = (await callForUsers(row, key)) / USERS.length;
+  const isRight = key === 'split' ? row.context === 'reused' || Math.abs(fraction - 0.5) < 0.15 : fraction === 1;
+  assert.ok(isRight, `${row.sdk}, ${row.context}: ${key} is true for ${fraction} of the users`);
+}
+
+/** Returns the nanoseconds of the thread's CPU time for one call. The process's would include the compilers. */
+async function measure(row, key) {
+  let calls = 0;
+  const [began, usage] = [performance.now(), process.threadCpuUsage()];
+  await row.around(async () => {
+    for (; calls === 0 || performance.now() - began < ROUND_MS; calls += USERS.length) await callForUsers(row, key);
+  });
+  const { user, system } = process.threadCpuUsage(usage);
+  return ((user + system) * 1000) / calls;
+}
+
+async function compare(server) {
+  const client = await Client.open(server.options);
+  const hoist = await hoistRows(server, client);
+  const rows = [...hoist, ...(await launchDarklyRows()), ...(await unleashRows(server)), ...growthBookRows()];
+  for (const row of rows) for (const key of FLAGS) await check(row, key);
+  const constant = { metadata: { name: 'constant' }, resolveBooleanEvaluation: () => Promise.resolve({ value: true }) };
+  rows.push(await openFeatureRow('a provider that returns a constant', constant));
+
+  const table = rows.map((row) => FLAGS.map((key) => ({ row, key, times: [] })));
+  const rolling = { row: hoist[2], key: ROLLING, times: [] };
+  for (let round = 0; round < WARM_UP_ROUNDS + ROUNDS; round++) {
+    for (const { row, key, times } of [...table.flat(), rolling]) {
       await new Promise(setImmediate); // lets the stream be read
-      for (const [i, sdk] of sdks.entries()) times[i].push(await measure(sdk, question));
+      times.push(await measure(row, key));
     }
-    console.log(`| ${question} | ${times.map((all) => Math.round(median(all)).toLocaleString('en')).join(' | ')} |`);
   }
-  for (const sdk of sdks) await sdk.close();
-});
+  const format = ({ times }) => Math.round(median(times.slice(WARM_UP_ROUNDS))).toLocaleString('en');
+  console.log(`| Node ${process.versions.node} | context | ${FLAGS.join(', ns | ')}, ns |\n|---|---|${'--:|'.repeat(FLAGS.length)}`);
+  for (const [i, { sdk, context }] of rows.entries()) console.log(`| ${sdk} | ${context} | ${table[i].map(format).join(' | ')} |`);
+  console.log(`\nIn a request, the flag of the running rollout takes ${format(rolling)} ns.`);
+  await OpenFeature.close();
+  await client.close();
+}
+
+const segment = { rules: [{ id: 'members', if: [{ operator: 'segment', values: ['members'] }], then: { variant: 'on' } }] };
+await withHoist(withOthers({ ...SHAPES, segment }, {}), compare, [{ key: 'members', include: MEMBERS }]);

@@ -1,5 +1,6 @@
 package com.github.hoistflags.bench;
 
+import com.google.gson.JsonObject;
 import com.sun.net.httpserver.HttpServer;
 import growthbook.sdk.java.multiusermode.GrowthBookClient;
 import growthbook.sdk.java.multiusermode.configurations.Options;
@@ -16,15 +17,6 @@ import java.util.Map;
 final class GrowthBookSdk implements Sdk {
   private final HttpServer server = HttpServer.create(new InetSocketAddress("127.0.0.1", 0), 0);
   private final GrowthBookClient client;
-  private final UserContext[] contexts =
-      Workload.USERS.stream()
-          .map(
-              key ->
-                  UserContext.builder()
-                      .attributesJson(
-                          Workload.json(Map.of("id", key, "country", "NL", "plan", "pro")))
-                      .build())
-          .toArray(UserContext[]::new);
 
   GrowthBookSdk() throws IOException {
     var flags =
@@ -43,7 +35,7 @@ final class GrowthBookSdk implements Sdk {
                     List.of(
                         Map.of(
                             "condition",
-                            Map.of("id", Map.of("$in", Workload.LISTED)),
+                            Map.of("id", Map.of("$in", Workload.MEMBERS)),
                             "force",
                             true)))));
     byte[] body =
@@ -68,9 +60,21 @@ final class GrowthBookSdk implements Sdk {
     client.initialize();
   }
 
+  private static UserContext newContext(String user) {
+    JsonObject attributes = new JsonObject();
+    attributes.addProperty("id", user);
+    attributes.addProperty("plan", "pro");
+    attributes.addProperty("country", "NL");
+    attributes.addProperty("age", 30);
+    attributes.addProperty("beta", true);
+    return UserContext.builder().attributes(attributes).build();
+  }
+
   @Override
-  public boolean evaluate(String flag, int user) {
-    return client.isOn(flag, contexts[user]);
+  public List<Row> rows() {
+    return List.of(
+        Row.reused("GrowthBook", GrowthBookSdk::newContext, client::isOn),
+        Row.perCall("GrowthBook", GrowthBookSdk::newContext, client::isOn));
   }
 
   @Override

@@ -14,10 +14,6 @@ import java.util.Map;
 /** Reads its flags from a file, and records no events. */
 final class LaunchDarklySdk implements Sdk {
   private final LDClient client;
-  private final LDContext[] contexts =
-      Workload.USERS.stream()
-          .map(key -> LDContext.builder(key).set("country", "NL").set("plan", "pro").build())
-          .toArray(LDContext[]::new);
 
   LaunchDarklySdk(Path folder) throws IOException {
     Map<String, ?> common =
@@ -38,13 +34,18 @@ final class LaunchDarklySdk implements Sdk {
             common,
             List.of(
                 Map.of("fallthrough", Map.of("variation", 0)),
-                Map.of("rules", Workload.perCountry(LaunchDarklySdk::rule)),
+                Map.of("rules", Workload.perCountry(country -> rule("country", "in", country))),
                 Map.of("fallthrough", Map.of("rollout", Map.of("variations", weights))),
-                Map.of("targets", List.of(Map.of("variation", 0, "values", Workload.LISTED)))));
+                Map.of("rules", List.of(rule("", "segmentMatch", "members")))));
     Path file =
         Files.writeString(
             folder.resolve("launchdarkly.json"),
-            Workload.json(Map.of("flags", Workload.byKey(flags))));
+            Workload.json(
+                Map.of(
+                    "flags",
+                    Workload.byKey(flags),
+                    "segments",
+                    Map.of("members", Map.of("key", "members", "included", Workload.MEMBERS)))));
     client =
         new LDClient(
             "bench",
@@ -56,19 +57,34 @@ final class LaunchDarklySdk implements Sdk {
                 .build());
   }
 
-  private static Object rule(String country) {
+  private static Object rule(String attribute, String operator, String value) {
     return Map.of(
         "id",
-        country,
+        value,
         "variation",
         0,
         "clauses",
-        List.of(Map.of("attribute", "country", "op", "in", "values", List.of(country))));
+        List.of(Map.of("attribute", attribute, "op", operator, "values", List.of(value))));
+  }
+
+  private boolean evaluate(String flag, LDContext context) {
+    return client.boolVariation(flag, context, false);
+  }
+
+  private static LDContext newContext(String user) {
+    return LDContext.builder(user)
+        .set("plan", "pro")
+        .set("country", "NL")
+        .set("age", 30)
+        .set("beta", true)
+        .build();
   }
 
   @Override
-  public boolean evaluate(String flag, int user) {
-    return client.boolVariation(flag, contexts[user], false);
+  public List<Row> rows() {
+    return List.of(
+        Row.reused("LaunchDarkly", LaunchDarklySdk::newContext, this::evaluate),
+        Row.perCall("LaunchDarkly", LaunchDarklySdk::newContext, this::evaluate));
   }
 
   @Override

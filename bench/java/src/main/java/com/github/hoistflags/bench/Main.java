@@ -1,77 +1,75 @@
 package com.github.hoistflags.bench;
 
+import dev.openfeature.sdk.NoOpProvider;
+import dev.openfeature.sdk.OpenFeatureAPI;
 import java.nio.file.Files;
 import java.nio.file.Path;
-import java.util.Collection;
-import java.util.LinkedHashMap;
+import java.util.ArrayList;
 import java.util.List;
-import java.util.Locale;
-import java.util.Map;
 import java.util.Objects;
-import org.openjdk.jmh.profile.GCProfiler;
-import org.openjdk.jmh.results.RunResult;
-import org.openjdk.jmh.runner.Runner;
-import org.openjdk.jmh.runner.options.CommandLineOptions;
-import org.openjdk.jmh.runner.options.OptionsBuilder;
+import java.util.stream.Stream;
 
-/** Starts hoist, runs the benchmark with the given JMH options, and prints a table. */
+/** Starts hoist, times the SDKs in alternating rounds, and prints a table. */
 public final class Main {
+  private static final int WARM_UP_ROUNDS = 60;
+  private static final int ROUNDS = 21;
+
   private Main() {}
 
   public static void main(String[] arguments) throws Exception {
     Path folder = Files.createTempDirectory(Path.of("target"), "run").toAbsolutePath();
     Path flags = Files.writeString(folder.resolve("flags.json"), HoistSdk.definitions());
-    Path tokens = folder.resolve("tokens.yaml");
     ProcessBuilder command =
-        new ProcessBuilder(
-            System.getenv("HOIST_BINARY"),
+        HoistSdk.command(
+            folder,
             "dev",
             flags.toString(),
-            "--http",
-            "127.0.0.1:0",
-            "--token-file",
-            tokens.toString(),
+            "--http=127.0.0.1:0",
+            "--insecure-no-auth",
             "--stop-with-stdin");
-    command.environment().put("HOME", folder.toString());
-    Process server = command.redirectError(ProcessBuilder.Redirect.INHERIT).start();
+    Process server = command.redirectError(folder.resolve("log").toFile()).start();
     try {
       String addr =
           Objects.requireNonNull(server.inputReader().readLine(), "hoist did not start")
               .replaceAll(".*(127\\.0\\.0\\.1:\\d+).*", "http://$1");
-      String token = Files.readString(tokens).replaceAll("(?ms).*^server: (\\S+).*", "$1");
-      print(
-          new Runner(
-                  new OptionsBuilder()
-                      .parent(new CommandLineOptions(arguments))
-                      .addProfiler(GCProfiler.class)
-                      .shouldFailOnError(true)
-                      .jvmArgsAppend(
-                          "-Dhoist.addr=" + addr,
-                          "-Dhoist.token=" + token,
-                          "-Dbench.folder=" + folder,
-                          "-Dslf4j.internal.verbosity=ERROR",
-                          "-Djmh.shutdownTimeout=0")
-                      .build())
-              .run());
+      try (HoistSdk hoist = new HoistSdk(folder, addr);
+          Sdk launchDarkly = new LaunchDarklySdk(folder);
+          Sdk unleash = new UnleashSdk(folder, addr);
+          Sdk growthBook = new GrowthBookSdk()) {
+        List<Row> rows = new ArrayList<>();
+        Stream.of(hoist, launchDarkly, unleash, growthBook).forEach(sdk -> rows.addAll(sdk.rows()));
+        rows.forEach(row -> Workload.FLAGS.forEach(row::check));
+        rows.add(Row.throughOpenFeature("a provider that returns a constant", new NoOpProvider()));
+        printTable(rows, new Cell(hoist.inRequest(), Workload.ROLLING));
+        OpenFeatureAPI.getInstance().shutdown();
+      }
     } finally {
       server.destroy();
     }
+    System.exit(0); // GrowthBook's threads are not daemons.
   }
 
-  private static void print(Collection<RunResult> results) {
-    List<String> sdks =
-        results.stream().map(result -> result.getParams().getParam("sdk")).distinct().toList();
-    System.out.printf(
-        "%n| ns (bytes allocated), Java %s | %s |%n|---|%s%n",
-        System.getProperty("java.version"), String.join(" | ", sdks), "--:|".repeat(sdks.size()));
-    Map<String, StringBuilder> rows = new LinkedHashMap<>();
-    for (RunResult result : results) {
-      double bytes = result.getSecondaryResults().get("gc.alloc.rate.norm").getScore();
-      double median = result.getPrimaryResult().getStatistics().getPercentile(50);
-      rows.computeIfAbsent(
-              result.getParams().getParam("flag"), flag -> new StringBuilder("| " + flag + " |"))
-          .append(String.format(Locale.ROOT, " %,.1f (%,.0f) |", median, bytes));
+  private static void printTable(List<Row> rows, Cell rolling) {
+    List<List<Cell>> table =
+        rows.stream()
+            .map(row -> Workload.FLAGS.stream().map(flag -> new Cell(row, flag)).toList())
+            .toList();
+    for (int round = 0; round < WARM_UP_ROUNDS + ROUNDS; round++) {
+      table.forEach(cells -> cells.forEach(Cell::measure));
+      rolling.measure();
     }
-    rows.values().forEach(System.out::println);
+    System.out.printf(
+        "| Java %s | context | %s, ns |%n|---|---|%s%n",
+        System.getProperty("java.version"),
+        String.join(", ns | ", Workload.FLAGS),
+        "--:|".repeat(Workload.FLAGS.size()));
+    for (int i = 0; i < rows.size(); i++) {
+      List<String> figures = table.get(i).stream().map(cell -> cell.median(ROUNDS)).toList();
+      System.out.printf(
+          "| %s | %s | %s |%n",
+          rows.get(i).sdk(), rows.get(i).context(), String.join(" | ", figures));
+    }
+    System.out.printf(
+        "%nIn a request, the flag of the running rollout takes %s ns.%n", rolling.median(ROUNDS));
   }
 }

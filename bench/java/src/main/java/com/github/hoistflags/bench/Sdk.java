@@ -1,10 +1,9 @@
 package com.github.hoistflags.bench;
 
-import java.io.IOException;
+import java.io.Closeable;
+import java.util.List;
 
-/** An SDK with the flags of the workload, and a prepared context for each user. */
-interface Sdk {
-  boolean evaluate(String flag, int user);
-
-  void close() throws IOException;
+/** An SDK with the flags of the workload. */
+interface Sdk extends Closeable {
+  List<Row> rows();
 }

@@ -12,18 +12,8 @@ import java.util.Optional;
 /** Starts from bootstrap data, and sends no metrics. */
 final class UnleashSdk implements Sdk {
   private final Unleash client;
-  private final UnleashContext[] contexts =
-      Workload.USERS.stream()
-          .map(
-              key ->
-                  UnleashContext.builder()
-                      .userId(key)
-                      .addProperty("country", "NL")
-                      .addProperty("plan", "pro")
-                      .build())
-          .toArray(UnleashContext[]::new);
 
-  UnleashSdk(Path folder) {
+  UnleashSdk(Path folder, String addr) {
     Map<String, ?> rollout =
         Map.of(
             "name",
@@ -40,14 +30,14 @@ final class UnleashSdk implements Sdk {
                     "strategies",
                     Workload.perCountry(country -> strategy("country", List.of(country)))),
                 Map.of("strategies", List.of(rollout)),
-                Map.of("strategies", List.of(strategy("userId", Workload.LISTED)))));
+                Map.of("strategies", List.of(strategy("userId", Workload.MEMBERS)))));
     String json = Workload.json(Map.of("version", 2, "features", flags));
     // It requires a URL, but does not use it without polling and metrics.
     client =
         new DefaultUnleash(
             UnleashConfig.builder()
                 .appName("bench")
-                .unleashAPI(System.getProperty("hoist.addr"))
+                .unleashAPI(addr)
                 .disablePolling()
                 .disableMetrics()
                 .backupFile(folder.resolve("unleash.json").toString())
@@ -63,9 +53,21 @@ final class UnleashSdk implements Sdk {
         List.of(Map.of("contextName", attribute, "operator", "IN", "values", values)));
   }
 
+  private static UnleashContext newContext(String user) {
+    return UnleashContext.builder()
+        .userId(user)
+        .addProperty("plan", "pro")
+        .addProperty("country", "NL")
+        .addProperty("age", "30")
+        .addProperty("beta", "true")
+        .build();
+  }
+
   @Override
-  public boolean evaluate(String flag, int user) {
-    return client.isEnabled(flag, contexts[user]);
+  public List<Row> rows() {
+    return List.of(
+        Row.reused("Unleash", UnleashSdk::newContext, client::isEnabled),
+        Row.perCall("Unleash", UnleashSdk::newContext, client::isEnabled));
   }
 
   @Override

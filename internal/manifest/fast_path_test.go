@@ -7,6 +7,8 @@ import (
 	"testing"
 
 	"github.com/stretchr/testify/require"
+
+	"github.com/hoistflags/hoist/internal/format/charset"
 )
 
 const jsonFile = `{
@@ -75,11 +77,18 @@ func TestFastPath_JSONNeedsNoNodes(t *testing.T) {
 	}
 	for _, text := range documents {
 		requireFastPathMatchesLibrary(t, text)
-		p := readSources([]Source{{Data: []byte(text)}}, false)
+		p := &parser{seen: map[string]int{}}
+		require.True(t, p.parseFastPath(charset.Decode([]byte(text))), text)
 		require.Empty(t, p.findings)
 		require.Len(t, p.objects, 3)
 		for _, o := range p.objects {
 			require.Nil(t, o.node, "%s of %q", o.name(), text)
 		}
 	}
+}
+
+func TestReadSources_KeepsNodesOnlyOnRequest(t *testing.T) {
+	sources := []Source{{Data: []byte("flags:\n- {key: a, type: boolean, default: \"off\"}\n")}}
+	require.Nil(t, readSources(sources, false).objects[0].node)
+	require.NotNil(t, readSources(sources, true).objects[0].node)
 }

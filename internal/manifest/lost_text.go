@@ -33,9 +33,9 @@ func IsRoundedVersion(attribute, number string) bool {
 }
 
 // checkClauseNumbers reports the numbers of a clause that are probably meant as text. It accepts any mapping.
-func (c *jsonConverter) checkClauseNumbers(clause *yaml.Node, at string) {
+func (c *jsonConverter) checkClauseNumbers(clause *yaml.Node, at pointer) {
 	values := listItems(fieldValue(clause, "values"))
-	if len(values) == 0 || !clausePath.MatchString(at) {
+	if len(values) == 0 || !clausePath.Match(at) {
 		return
 	}
 	// With the field "as", the author has chosen to compare numbers.
@@ -44,7 +44,7 @@ func (c *jsonConverter) checkClauseNumbers(clause *yaml.Node, at string) {
 		if value = resolveAlias(value); !isNumber(value) || plainNumber.MatchString(value.Value) {
 			continue
 		}
-		path := at + "/values/" + strconv.Itoa(i)
+		path := at.field("values").item(i)
 		if why := roundedVersionMessage(clause, value); why != "" {
 			c.reject(value, path, "yaml.number", "%s", why)
 		} else if stored, ok := storedNumber(value); ok && mayCompareText && stored != value.Value {
@@ -82,7 +82,7 @@ func storedNumber(n *yaml.Node) (string, bool) {
 }
 
 // checkCommentedValue warns about a field whose value is empty because it begins with #.
-func (c *jsonConverter) checkCommentedValue(key, value *yaml.Node, at string) {
+func (c *jsonConverter) checkCommentedValue(key, value *yaml.Node, at pointer) {
 	if !isEmpty(value) {
 		return
 	}

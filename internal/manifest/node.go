@@ -15,9 +15,17 @@ import (
 // it then returns false.
 func (p *parser) toJSON(o parsedObject) ([]byte, bool) {
 	c := jsonConverter{parser: p, object: o}
-	record := c.appendNode(nil, o.node, "", 0)
+	record := c.appendNode(make([]byte, 0, 1<<10), o.node, make(pointer, 0, 128), 0)
 	return record, !c.failed
 }
+
+// pointer is the JSON pointer of a node. Siblings reuse its memory, so a finding needs a copy.
+type pointer []byte
+
+func (p pointer) field(name string) pointer {
+	return append(append(p, '/'), escapePointerToken(name)...)
+}
+func (p pointer) item(index int) pointer { return strconv.AppendInt(append(p, '/'), int64(index), 10) }
 
 // jsonConverter writes one object as JSON.
 type jsonConverter struct {
@@ -27,18 +35,18 @@ type jsonConverter struct {
 	failed     bool
 }
 
-func (c *jsonConverter) reject(n *yaml.Node, at, code, format string, args ...any) {
+func (c *jsonConverter) reject(n *yaml.Node, at pointer, code, format string, args ...any) {
 	c.failed = true
-	c.addError(nodePosition(n), c.object.name(), at, code, format, args...)
+	c.addError(nodePosition(n), c.object.name(), string(at), code, format, args...)
 }
 
-func (c *jsonConverter) warn(n *yaml.Node, at, code, format string, args ...any) {
-	c.findings = append(c.findings, Finding{File: c.file, Line: n.Line, Column: n.Column, Object: c.object.name(), Path: at, Rule: code,
-		Severity: SeverityWarning, Message: fmt.Sprintf(format, args...)})
+func (c *jsonConverter) warn(n *yaml.Node, at pointer, code, format string, args ...any) {
+	c.findings = append(c.findings, Finding{File: c.file, Line: n.Line, Column: n.Column, Object: c.object.name(), Path: string(at),
+		Rule: code, Severity: SeverityWarning, Message: fmt.Sprintf(format, args...)})
 }
 
 // appendNode writes a node as JSON. An invalid node becomes null and conversion continues, so that one run reports every error.
-func (c *jsonConverter) appendNode(b []byte, n *yaml.Node, at string, depth int) []byte {
+func (c *jsonConverter) appendNode(b []byte, n *yaml.Node, at pointer, depth int) []byte {
 	if depth > maxDepth {
 		c.reject(n, at, "yaml.depth", "nesting exceeds %d levels; flatten it", maxDepth)
 		return append(b, "null"...)
@@ -61,7 +69,7 @@ func (c *jsonConverter) appendNode(b []byte, n *yaml.Node, at string, depth int)
 			if i > 0 {
 				b = append(b, ',')
 			}
-			b = c.appendNode(b, one, at+"/"+strconv.Itoa(i), depth+1)
+			b = c.appendNode(b, one, at.item(i), depth+1)
 		}
 		return append(b, ']')
 	case yaml.ScalarNode:
@@ -72,7 +80,7 @@ func (c *jsonConverter) appendNode(b []byte, n *yaml.Node, at string, depth int)
 }
 
 // spendAliasBudget subtracts expanded nodes from the file's budget, and reports whether it suffices.
-func (c *jsonConverter) spendAliasBudget(n *yaml.Node, at string, nodes int) bool {
+func (c *jsonConverter) spendAliasBudget(n *yaml.Node, at pointer, nodes int) bool {
 	left := c.aliasBudget
 	c.aliasBudget -= nodes
 	if c.aliasBudget >= 0 {
@@ -87,7 +95,7 @@ func (c *jsonConverter) spendAliasBudget(n *yaml.Node, at string, nodes int) boo
 }
 
 // appendMapping writes a mapping. It rejects duplicate keys here, where both lines are known.
-func (c *jsonConverter) appendMapping(b []byte, n *yaml.Node, at string, depth int) []byte {
+func (c *jsonConverter) appendMapping(b []byte, n *yaml.Node, at pointer, depth int) []byte {
 	if !c.expandMergeKeys(n, at, depth) {
 		return append(b, "null"...)
 	}
@@ -100,7 +108,7 @@ func (c *jsonConverter) appendMapping(b []byte, n *yaml.Node, at string, depth i
 			c.reject(key, at, "yaml.key", "the key %q is not a string; put it in quotes (lists and mappings cannot be keys)", key.Value)
 			continue
 		}
-		fieldPath := at + "/" + escapePointerToken(key.Value)
+		fieldPath := at.field(key.Value)
 		if line, twice := lines[key.Value]; twice {
 			c.reject(key, fieldPath, "yaml.duplicate", "duplicate key %q, first defined in line %d; keep one", key.Value, line)
 			continue
@@ -117,7 +125,7 @@ func (c *jsonConverter) appendMapping(b []byte, n *yaml.Node, at string, depth i
 	return append(b, '}')
 }
 
-func (c *jsonConverter) appendScalar(b []byte, n *yaml.Node, at string) []byte {
+func (c *jsonConverter) appendScalar(b []byte, n *yaml.Node, at pointer) []byte {
 	switch n.ShortTag() {
 	case "!!null":
 		return append(b, "null"...)
@@ -132,7 +140,7 @@ func (c *jsonConverter) appendScalar(b []byte, n *yaml.Node, at string) []byte {
 	return append(b, "null"...)
 }
 
-func (c *jsonConverter) appendText(b []byte, n *yaml.Node, at string) []byte {
+func (c *jsonConverter) appendText(b []byte, n *yaml.Node, at pointer) []byte {
 	out, err := jsontext.AppendQuote(b, n.Value)
 	if err != nil {
 		c.reject(n, at, "yaml.encoding", "the string is not UTF-8")
@@ -144,7 +152,7 @@ func (c *jsonConverter) appendText(b []byte, n *yaml.Node, at string) []byte {
 var integerPattern = regexp.MustCompile(`^-?[1-9][0-9]*$`)
 
 // appendNumber copies a JSON number verbatim, and converts YAML-only notations such as 0x1f, 0o17, 1_000, +1 and .5.
-func (c *jsonConverter) appendNumber(b []byte, n *yaml.Node, at string) []byte {
+func (c *jsonConverter) appendNumber(b []byte, n *yaml.Node, at pointer) []byte {
 	if why := ambiguousNumberMessage(n.Value); why != "" {
 		c.reject(n, at, "yaml.number", "%s", why)
 		return append(b, '0')

@@ -97,7 +97,7 @@ type parsedObject struct {
 	file string
 	kind model.ObjectKind
 	key  string
-	node *yaml.Node // nil if the fast path in fast_path.go read it
+	node *yaml.Node // nil if the fast path in fast_path.go read it, and after releaseNodes
 
 	sources shortform.SourceMap // of a flag in the short form
 }
@@ -150,7 +150,19 @@ func (p *parser) parseSource(s Source) {
 			}
 			setJSONPositions(root, s.Data, position{1, 1})
 		}
+		first := len(p.objects)
 		declares = p.parseDocument(&document) || declares
+		p.releaseNodes(p.objects[first:])
+	}
+}
+
+// releaseNodes frees the nodes of parsed objects unless they are to be kept. They take about 30 times as much memory as their text.
+func (p *parser) releaseNodes(objects []parsedObject) {
+	if p.keepNodes {
+		return
+	}
+	for i := range objects {
+		objects[i].node, objects[i].sources = nil, nil
 	}
 }
 

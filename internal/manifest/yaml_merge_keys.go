@@ -10,7 +10,7 @@ func isMergeKey(n *yaml.Node) bool { return n.Kind == yaml.ScalarNode && n.Short
 
 // expandMergeKeys replaces the merge keys (<<) of a mapping with the fields that they add, and reports whether it succeeded. The mapping's
 // own fields take precedence, and then those of earlier sources. A mapping with an error stays unchanged, so that each use of it fails.
-func (c *jsonConverter) expandMergeKeys(n *yaml.Node, at string, depth int) bool {
+func (c *jsonConverter) expandMergeKeys(n *yaml.Node, at pointer, depth int) bool {
 	if !slices.ContainsFunc(n.Content, isMergeKey) {
 		return true
 	}

@@ -13,6 +13,7 @@
 package shortform
 
 import (
+	"bytes"
 	"fmt"
 	"maps"
 	"regexp"
@@ -78,10 +79,7 @@ func Expand(definition []byte) ([]byte, SourceMap, error) {
 	}
 	if rules, ok := decodeAs[[]jsontext.Value](flag["rules"]); ok {
 		for i := range rules {
-			if rule, ok := decodeAs[object](rules[i]); ok && rule["then"] != nil {
-				rule["then"] = e.expandServe(fmt.Sprintf("/rules/%d/then", i), rule["then"])
-				rules[i] = encode(rule)
-			}
+			rules[i] = e.expandRule("/rules/"+strconv.Itoa(i), rules[i])
 		}
 		flag["rules"] = encode(rules)
 	}
@@ -140,6 +138,20 @@ func (e *expander) expandVariants(flag object) {
 		variants = append(variants, object{"key": encode(key), "value": values[key]})
 	}
 	flag["variants"] = encode(variants)
+}
+
+// expandRule expands the result of a rule. It encodes the rule again only if that has changed it.
+func (e *expander) expandRule(pointer string, value jsontext.Value) jsontext.Value {
+	rule, ok := decodeAs[object](value)
+	if !ok || rule["then"] == nil {
+		return value
+	}
+	then := e.expandServe(pointer+"/then", rule["then"])
+	if bytes.Equal(then, rule["then"]) {
+		return value
+	}
+	rule["then"] = then
+	return encode(rule)
 }
 
 // expandServe expands the value of default or then.

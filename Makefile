@@ -439,6 +439,10 @@ bench: build ## Run the benchmarks (BENCH=pattern, PKG=./folder), then the serve
 benchdocs: build ## Measure and write the tables of docs/reference/benchmarks.md and bench/README.md (ONLY=ofrep,baselines,baselines/grpc,… for some of them)
 	cd bench && $(GO) run ./tables -hoist ../$(BIN) -doc ../docs/reference/benchmarks.md -only '$(ONLY)'
 
+.PHONY: bench-gosdk
+bench-gosdk: build ## Time the Go SDK beside those of LaunchDarkly and GrowthBook
+	@cd bench && $(GO) run ./gosdk -hoist $(abspath $(BIN)) $(REPEAT:%=-rounds %)
+
 .PHONY: bench-pauses
 bench-pauses: build ## Measure what a large write costs applications: LANGUAGES=node,edge ROWS=flags,start REPEAT=5 for a part
 	@cd bench && $(GO) run ./pauses -hoist $(abspath $(BIN)) -languages '$(LANGUAGES)' -rows '$(ROWS)' $(REPEAT:%=-rounds %)

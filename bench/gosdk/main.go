@@ -1,4 +1,4 @@
-// Command gosdk measures whole calls of hoist's Go SDK beside those of LaunchDarkly and GrowthBook, and prints Markdown tables. The calls
+// Command gosdk measures whole calls of hoist's Go SDK beside those of LaunchDarkly and GrowthBook, and prints a Markdown table. The calls
 // alternate in short rounds, and each figure is the median of the process's CPU time, so it includes garbage collection.
 //
 //	cd bench && go run ./gosdk
@@ -9,8 +9,8 @@ import (
 	"errors"
 	"flag"
 	"fmt"
-	"os"
 	"runtime"
+	"runtime/debug"
 	"slices"
 	"strings"
 	"sync"
@@ -58,9 +58,7 @@ func run(binary string, rounds int) error {
 	if rounds < 1 {
 		return errors.New("invalid -rounds: expected at least 1")
 	}
-	if os.Getenv("GOGC") != "" {
-		return errors.New("unset GOGC: the figures are for the default settings")
-	}
+	debug.SetGCPercent(100) // the figures are for the default, whatever GOGC is
 	launchDarkly, closeLaunchDarkly, err := launchDarklyRows()
 	if err != nil {
 		return err

@@ -34,7 +34,12 @@ func launchDarklyRows() (rows []row, closeClient func(), err error) {
 		return nil, nil, err
 	}
 	newContext := func(user string) ldcontext.Context {
-		return ldcontext.NewBuilder(user).SetString("plan", "pro").SetString("country", "NL").SetInt("age", 30).SetBool("beta", true).Build()
+		return ldcontext.NewBuilder(user).
+			SetString("plan", "pro").
+			SetString("country", "NL").
+			SetInt("age", 30).
+			SetBool("beta", true).
+			Build()
 	}
 	evaluate := func(key string, user ldcontext.Context) bool {
 		on, err := flags.BoolVariation(key, user, false)
@@ -50,7 +55,11 @@ func launchDarklyRows() (rows []row, closeClient func(), err error) {
 func launchDarklyData() *ldtestdata.TestDataSource {
 	const on, off = 0, 1
 	boolean := func(key string) *ldbuilders.FlagBuilder {
-		return ldbuilders.NewFlagBuilder(key).On(true).Variations(ldvalue.Bool(true), ldvalue.Bool(false)).FallthroughVariation(off).Salt("s")
+		return ldbuilders.NewFlagBuilder(key).
+			On(true).
+			Variations(ldvalue.Bool(true), ldvalue.Bool(false)).
+			FallthroughVariation(off).
+			Salt("s")
 	}
 	rule := func(id string, clause ldmodel.Clause) *ldbuilders.RuleBuilder {
 		return ldbuilders.NewRuleBuilder().ID(id).Variation(on).Clauses(clause)

@@ -49,6 +49,7 @@ func sections() []section {
 		{"reconnect", bench("reconnect")},
 		{"reconnectkilled", bench("reconnect", "--kill")},
 		{"kill", bench("growth", "--rows", "kill")},
+		{"gosdk", program("gosdk")},
 		{"pauses", program("pauses")},
 		{"overload", program("overload")},
 		{"quota", bench("growth", "--rows", "quota")},

@@ -396,8 +396,13 @@ test("later: a repetition is one write, so a closed tab cannot leave a part of i
   assert.deepEqual([revisions.length, new Set(revisions).size], [4, 1]);
   await page.goto(`${hoist.url}/ui/?env=dev&at=activity`);
   await page.locator(".upcoming").getByText("halfway").first().waitFor();
-  assert.equal(await button(page, "Pause halfway").count(), 0);
   await assertAccessible(page, "activity");
+  await button(page, "Pause halfway").click();
+  await page
+    .getByRole("dialog")
+    .getByRole("button", { name: /^Pause/ })
+    .click();
+  await eventually("the pause of all its schedules", async () => (await list()).every((s) => s.status === "paused"));
 });
 
 test("later: a launch that is being limited releases nothing if its window is not saved", async (t) => {
@@ -640,7 +645,7 @@ test("a click that precedes the warning about a flag's use does not confirm its 
   const clicked = new Promise((resolve) => (finishCheck = resolve));
   await page.route(/SetArchived$/, (route) => clicked.then(() => route.fallback()));
   await chooseAction(page, "Archive");
-  await dialog.getByText("Checking usage in dev").waitFor();
+  await dialog.locator('[aria-busy="true"]').waitFor();
   // The warning arrives after the click, while the dialog reads the flag again.
   const warned = dialog.getByRole("list", { name: "Usage" }).getByText("is evaluated by").waitFor();
   await page.route(/FlagService\/(Get|List)$/, (route) => warned.then(() => route.fallback()));

@@ -148,6 +148,25 @@ func startRollout(flag string) string {
 	return "hoist rollout start " + flag + " --hold 24h --no-analysis --controls default"
 }
 
+// threeKeys returns the keys of the flags on which a row calls a method.
+func threeKeys(method string) []string {
+	prefix := strings.ToLower(method)
+	return []string{prefix + "-a{i}", prefix + "-b{i}", prefix + "-c{i}"}
+}
+
+func createThree(method string) (script string) {
+	for _, key := range threeKeys(method) {
+		script += "hoist flag create " + key + " --default off\n"
+	}
+	return script
+}
+
+// onThreeFlags returns a bulk action of the web UI, with further fields.
+func onThreeFlags(method string, request object) string {
+	request["environment"], request["keys"], request["write"] = "production", threeKeys(method), object{"confirmed": true}
+	return "FlagService/" + method + " " + encode(request)
+}
+
 var writes = slices.Concat(each(one, `
 hoist flag create new-{i} --default off
 hoist flag set probe-4 --split on=1{i}%
@@ -166,6 +185,17 @@ POST /api/v1/config/feature-flags/probe-5/toggle {"enabled":{odd}}`), []row{
 	{job: one, steps: "hoist flag unkill probe-7", before: "hoist flag kill probe-7 --reason test"},
 	{job: one, steps: "hoist flag archive old-{i} --yes", before: "hoist flag create old-{i} --default off"},
 	{job: one, steps: "hoist flag delete gone-{i} --yes", before: "hoist flag create gone-{i} --default off"},
+	{
+		name:   "FlagService/SetOwner, three flags",
+		job:    one,
+		steps:  onThreeFlags("SetOwner", object{"owner": "team-x"}),
+		before: createThree("SetOwner"),
+	},
+	{name: "FlagService/SetArchived, three flags", job: one, steps: onThreeFlags("SetArchived", object{"archived": true}),
+		before: createThree("SetArchived")},
+	{name: "FlagService/Delete, three flags", job: one, steps: onThreeFlags("Delete", object{}), before: createThree("Delete")},
+	{name: "FlagService/Kill, three flags", job: one, steps: onThreeFlags("Kill", object{"reason": "test", "skipUnkillable": true}),
+		before: createThree("Kill")},
 	{name: "hoist rollout start", job: one, steps: startRollout("probe-2{i}")},
 	{job: one, steps: "hoist rollout promote probe-3{i}", before: startRollout("probe-3{i}")},
 	{job: one, steps: "hoist rollout abort probe-4{i} --reason test", before: startRollout("probe-4{i}")},

@@ -49,7 +49,7 @@ func (s flagSource) matches(selector string) bool {
 }
 
 // sourcesIn returns the documents to import from a file. Without a selector, all FeatureFlag resources of a Kubernetes manifest are
-// imported together. ConfigMaps can contain anything, so their files are never combined.
+// imported together, with the flagd files beside them. Other files of ConfigMaps can contain anything, so they are never combined.
 func sourcesIn(file []byte, selector string) ([]flagSource, error) {
 	resources := resourcesIn(file)
 	switch {
@@ -67,7 +67,7 @@ func sourcesIn(file []byte, selector string) ([]flagSource, error) {
 		return nil, &StructureError{"none of its resources is a FeatureFlag or a ConfigMap with files"}
 	}
 	if selector == "" && len(featureFlags) > 0 {
-		return featureFlags, nil
+		return slices.Concat(featureFlags, separateFlagdFiles(files, featureFlags)), nil
 	}
 	// The operator generates a ConfigMap with the name of its FeatureFlag, so the FeatureFlag takes precedence.
 	for _, candidates := range [][]flagSource{featureFlags, files} {
@@ -80,6 +80,30 @@ func sourcesIn(file []byte, selector string) ([]flagSource, error) {
 		}
 	}
 	return nil, fmt.Errorf("resource %q not found; --resource accepts %s", selector, formatPaths(all))
+}
+
+// separateFlagdFiles returns the files that define flagd flags, except those that the operator has generated from a FeatureFlag.
+func separateFlagdFiles(files, featureFlags []flagSource) []flagSource {
+	return slices.DeleteFunc(files, func(file flagSource) bool {
+		isGenerated := slices.ContainsFunc(featureFlags, func(f flagSource) bool { return f.name == file.name })
+		return isGenerated || !definesFlagdFlags(file.data)
+	})
+}
+
+func definesFlagdFlags(file []byte) bool {
+	var document struct {
+		Flags map[string]struct{ Variants map[string]yaml.Node }
+	}
+	roots, _ := manifest.Documents(file) // a file in another format has none
+	if len(roots) != 1 || roots[0].Load(&document) != nil {
+		return false
+	}
+	for _, flag := range document.Flags {
+		if len(flag.Variants) > 0 {
+			return true
+		}
+	}
+	return false
 }
 
 // candidatesIn returns the FeatureFlag resources and the files of the ConfigMaps. It does not look into resources of other kinds.

@@ -32,6 +32,8 @@ func TestImport_SelectsKubernetesResources(t *testing.T) {
 		"clashing keys are left out":   {file: namespaces, keys: []string{"limit"}},
 		"FeatureFlag before ConfigMap": {file: configMap + services, resource: "web", keys: []string{"banner"}},
 		"file beside FeatureFlags":     {file: configMap + services, resource: "web/a.yaml", keys: []string{"a"}},
+		"generated ConfigMap":          {file: configMap + services, keys: []string{"banner", "limit"}},
+		"separate ConfigMap":           {file: configMap + featureFlag("prod", "api", "limit"), keys: []string{"a", "b", "limit"}},
 		"file by name":                 {file: configMap, resource: "b.yaml", keys: []string{"b"}},
 		"ambiguous name":               {file: namespaces, resource: "web", problem: "prod/web, test/web; choose one with --resource"},
 		"several files":                {file: configMap, problem: "web/a.yaml, web/b.yaml, web/c.yaml; choose one with --resource"},

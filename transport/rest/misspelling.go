@@ -50,7 +50,9 @@ func checkSpelling(r *http.Request, parameters func() []string) error {
 
 // checkHeaderSpelling rejects a header that is addressed to hoist and resembles another input, unless the request has that input too.
 func checkHeaderSpelling(r *http.Request, name string) error {
-	if !strings.HasPrefix(strings.TrimPrefix(name, "X-"), "Hoist") || slices.Contains(hoistHeaders, name) {
+	// A gateway may add headers such as X-Environment to a kill, but none adds a dry run.
+	isForHoist := strings.HasPrefix(strings.TrimPrefix(name, "X-"), "Hoist") || stemOf(name) == "dryrun"
+	if !isForHoist || slices.Contains(hoistHeaders, name) {
 		return nil
 	}
 	if meant := findResembled(name, hoistHeaders); meant != "" && r.Header.Get(meant) == "" {

@@ -20,10 +20,14 @@ func checkWriteQuery(r *http.Request) error {
 	if r.URL.Path == "/api/v1/rollouts" || r.URL.Path == "/api/v1/rollouts/from-template" { // a write to a flag must not ignore ?enable
 		known = append(slices.Clip(known), "enable")
 	}
-	for name := range r.URL.Query() {
+	query := r.URL.Query()
+	for name := range query {
 		if !slices.Contains(known, name) {
 			return Malformed("?"+name, "unknown query parameter; remove it, or use one of "+strings.Join(known, ", "))
 		}
+	}
+	if query.Has("environment") && query.Get("environment") == "" { // a script's variable is probably not set
+		return Malformed("?environment", "is empty; name an environment, or remove the parameter to use the default")
 	}
 	return nil
 }

@@ -100,12 +100,14 @@ func TestREST_RejectsNearMisses(t *testing.T) {
 
 	for header, meant := range map[string]string{
 		"Hoist-Environment": "X-Hoist-Environment", "X-Hoist-Env": "X-Hoist-Environment", "Hoist-Tenant": "X-Tenant-Id",
+		"X-Dry-Run":     "dryRun=true",
 		"Hoist-Dry-Run": "dryRun=true", "X-Hoist-DryRun": "dryRun=true", "X-Hoist-Change": "Hoist-Change", "Hoist-StartAt": "Hoist-Start-At",
 	} {
 		a := apitest.Do(t, http.MethodPost, flags+"/pay/kill", "", header, "production")
 		require.Equal(t, http.StatusBadRequest, a.Status, header)
 		require.Contains(t, a.Body, " "+meant, header)
 	}
+	require.Contains(t, apitest.Do(t, http.MethodPost, flags+"/pay/kill?environment=", "").Body, "is empty; name an environment")
 	require.Equal(t, false, apitest.JSONField(t, apitest.Do(t, http.MethodGet, flags+"/pay", "").Body, "killed"))
 	require.Equal(t, http.StatusOK, apitest.Do(t, http.MethodPost, flags+"/pay/evaluate?env=a", "{}", "Hoist-Environment", "a").Status)
 	a := apitest.Do(t, http.MethodPost, flags+"/pay/kill", "", "X-Environment", "a", "Hoist-Variant", "on", "Hoist-Application", "shop")

@@ -52,6 +52,7 @@ func TestRolloutStart_FromTemplate(t *testing.T) {
 	require.Regexp(t, `standard +yes +errors +usual +setWeight 50%`, mustRun(t, "template", "list"))
 	require.Contains(t, runHoist(t, append(start, "--arg", "sevrice=x")...).Stderr, `no argument "sevrice"; its analysis.args has: service`)
 	mustFail(t, failure.ExitUsage, "cannot be combined with a plan file", append(start, "-f", "plan.yaml")...)
+	mustFail(t, failure.ExitUsage, `a plan file names its own flag; omit "beta"`, "rollout", "start", "beta", "-f", "plan.yaml")
 	require.Zero(t, requests.Load())
 
 	require.Regexp(t, `metric errors +Successful +0.01 \(stable 0.01\) +`+url+`/shop\?v=on`, mustRun(t, append(start, "--dry-run")...))

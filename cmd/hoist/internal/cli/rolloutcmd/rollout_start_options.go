@@ -27,6 +27,9 @@ func applyStartArgument(cmd *cobra.Command, arg string) error {
 	if err == nil && !info.IsDir() || !evaluator.ValidKey(arg) || slices.Contains([]string{".yaml", ".yml", ".json"}, filepath.Ext(arg)) {
 		name = "file"
 	}
+	if name == "flag" && cmd.Flags().Changed("file") {
+		return failure.Usage(cmd, "a plan file names its own flag; omit %q", arg)
+	}
 	if option := cmd.Flags().Lookup(name); option.Changed {
 		return failure.Usage(cmd, "%q and --%s %s both specify the %s; omit one", arg, name, option.Value, name)
 	}

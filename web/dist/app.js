@@ -1,1 +1,1 @@
-import"./chunk-WXGSYGWB.js";
+import"./chunk-W2OABLTJ.js";

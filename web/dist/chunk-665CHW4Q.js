@@ -1,1 +1,0 @@
-import{Od as f,Qb as o,Qd as n}from"./chunk-WXGSYGWB.js";function i(e){let{changed:t,effect:r,items:c}=e.receipt??{};return t&&!r&&!c&&!e.proposed?{effect:{summary:"What users get does not change now."}}:f(e)}function m({dryRun:e,inputs:t=[]}){return o(n,{load:async()=>i(await e()),inputs:t})}export{i as a,m as b};

@@ -1,1 +1,0 @@
-import{Qb as t,Rb as r,ee as g,fd as f,he as a,ob as n}from"./chunk-WXGSYGWB.js";function u({env:o,flag:i}){let l=n.value.get(o)?.get(i);return!l||l.flag?.kind==="config"?null:l.killed?t(a,{env:o,flag:l.flag}):t(f,{verb:"flag.kill",env:o,of:l.flag,class:"btn danger",label:`Kill ${i}`,onClick:()=>g(o,[i]),children:[t(r,{name:"stop"}),"Kill"]})}export{u as a};

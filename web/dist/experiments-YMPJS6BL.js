@@ -1,1 +1,0 @@
-import{b as o,c as r}from"./chunk-MZR4QAAF.js";import"./chunk-ULEB7574.js";import"./chunk-XDXTZ76J.js";import"./chunk-FKCIFMGR.js";import"./chunk-WO5TTB32.js";import"./chunk-665CHW4Q.js";import"./chunk-FIM6BJBT.js";import"./chunk-FBRP5NBX.js";import"./chunk-NVHBDLTB.js";import"./chunk-7XYBTFET.js";import"./chunk-WXGSYGWB.js";export{r as Experiments,o as useExperiments};

@@ -1,1 +1,0 @@
-import{Cb as o}from"./chunk-7XYBTFET.js";import"./chunk-WXGSYGWB.js";export{o as Flag};

@@ -1,1 +1,0 @@
-import{a as o,b as r}from"./chunk-RQLDINES.js";import"./chunk-DVMNSAHK.js";import"./chunk-FIM6BJBT.js";import"./chunk-55PKK6HY.js";import"./chunk-5R4G4KK5.js";import"./chunk-FBRP5NBX.js";import"./chunk-NVHBDLTB.js";import"./chunk-7XYBTFET.js";import"./chunk-WXGSYGWB.js";export{r as ReviewActions,o as confirmCancel};

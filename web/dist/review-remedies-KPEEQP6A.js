@@ -1,1 +1,0 @@
-import{a as o,b as r,c as m}from"./chunk-55PKK6HY.js";import"./chunk-5R4G4KK5.js";import"./chunk-FBRP5NBX.js";import"./chunk-NVHBDLTB.js";import"./chunk-7XYBTFET.js";import"./chunk-WXGSYGWB.js";export{o as editActions,r as editAlternative,m as unblockActions};

@@ -4,6 +4,7 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+	"sync"
 
 	"github.com/hoistflags/hoist/evaluator"
 	"github.com/hoistflags/hoist/evaluator/stringop"
@@ -26,15 +27,15 @@ var (
 	literalOperators    = stringop.With(stringop.Literal)
 	patternOperators    = stringop.With(stringop.Pattern)
 
-	percentagePattern = anyOf(`[\d.]+\s?%`)
+	isPercentage = anyOf(`[\d.]+\s?%`)
 )
 
 // stringMistakes lists the strings that were almost certainly meant as syntax. A file cannot suppress a finding, so the patterns leave out
 // plausible values such as "New York", "auth0|42", "env=prod" and "not started".
 var stringMistakes = []struct {
 	operators []string
-	pattern   *regexp.Regexp
-	unless    *regexp.Regexp // may be nil
+	pattern   matcher
+	unless    matcher // may be nil
 	why       string
 }{
 	{
@@ -79,9 +80,13 @@ var stringMistakes = []struct {
 	},
 }
 
-// anyOf returns a pattern that matches a whole string if one of the alternatives does.
-func anyOf(alternatives ...string) *regexp.Regexp {
-	return regexp.MustCompile(`^(?:` + strings.Join(alternatives, `|`) + `)$`)
+// matcher reports whether a string has some form.
+type matcher func(string) bool
+
+// anyOf matches a whole string if one of the regular expressions does. It compiles them on first use, which most commands never make.
+func anyOf(alternatives ...string) matcher {
+	compiled := sync.OnceValue(func() *regexp.Regexp { return regexp.MustCompile(`^(?:` + strings.Join(alternatives, `|`) + `)$`) })
+	return func(text string) bool { return compiled().MatchString(text) }
 }
 
 // listOf returns an expression for two or more items.
@@ -100,11 +105,11 @@ func checkString(c *evaluator.Clause, text string) string {
 	if !strings.ContainsFunc(text, isSyntax) { // every list of flags lints all values, so ordinary keys skip the patterns
 		return ""
 	}
-	if c.Operator == evaluator.OpIn && c.Attribute == targetingKey && percentagePattern.MatchString(text) {
+	if c.Operator == evaluator.OpIn && c.Attribute == targetingKey && isPercentage(text) {
 		return "is compared with the user's key; for a percentage of users, use a split"
 	}
 	for _, m := range stringMistakes {
-		if slices.Contains(m.operators, c.Operator) && m.pattern.MatchString(text) && (m.unless == nil || !m.unless.MatchString(text)) {
+		if slices.Contains(m.operators, c.Operator) && m.pattern(text) && (m.unless == nil || !m.unless(text)) {
 			return m.why
 		}
 	}

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"regexp"
 	"strings"
+	"sync"
 
 	"github.com/hoistflags/hoist/evaluator"
 	"github.com/hoistflags/hoist/internal/importer"
@@ -25,7 +26,7 @@ func (t *translator) translateQuery(text string) importer.Condition {
 		}
 		return logic.Condition(expr)
 	}
-	if joined := lineBreak.ReplaceAllString(text, ""); validQueryPattern.MatchString(joined) {
+	if joined := lineBreak.ReplaceAllString(text, ""); validQueryPattern().MatchString(joined) {
 		text = joined
 	} else {
 		t.Differs("GO Feature Flag may skip all or part of the query %.60q, and hoist reads it whole; "+
@@ -51,10 +52,12 @@ const (
 )
 
 var (
-	validQueryPattern = regexp.MustCompile(`^` + termPattern + `(?: (?:and|or) ` + termPattern + `)*$`)
-	lineBreak         = regexp.MustCompile(`\n *`) // the engine removes line breaks without inserting a space
-	tokenPattern      = regexp.MustCompile(`"(?:[^"\\]|\\.)*"|[=!<>]=|[\pL\pN_.:+-]+|\S`)
-	versionPattern    = regexp.MustCompile(`^` + semverPattern + `$`)
+	validQueryPattern = sync.OnceValue(func() *regexp.Regexp { // compiling it would delay the start of every command
+		return regexp.MustCompile(`^` + termPattern + `(?: (?:and|or) ` + termPattern + `)*$`)
+	})
+	lineBreak      = regexp.MustCompile(`\n *`) // the engine removes line breaks without inserting a space
+	tokenPattern   = regexp.MustCompile(`"(?:[^"\\]|\\.)*"|[=!<>]=|[\pL\pN_.:+-]+|\S`)
+	versionPattern = regexp.MustCompile(`^` + semverPattern + `$`)
 )
 
 var operators = map[string]string{

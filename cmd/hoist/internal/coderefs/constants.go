@@ -4,6 +4,7 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+	"sync"
 	"unicode"
 )
 
@@ -15,13 +16,15 @@ const (
 )
 
 // declarations match the text before a key that is assigned to a name, which is the first group.
-var declarations = []*regexp.Regexp{
-	regexp.MustCompile(identifier + `\s*:[ \t]*` + typeName + `=` + literalStart),                          // NAME: type = "key"
-	regexp.MustCompile(`(?:^|\n|\bconst|\bvar)[ \t]*` + identifier + `[ \t]+[\w.]+[ \t]*=` + literalStart), // NAME type = "key"
-	regexp.MustCompile(identifier + `(?:\[\]|["']\]?)?\s*(?:=>?|:=?)` + literalStart),                      // NAME = "key", NAME: "key"
-	regexp.MustCompile(`(?:^|[\n,{])\s*(\p{Lu}[\p{Lu}\pN_]+)\((?:\s*\w+\s*=)?` + literalStart),             // an enum's NAME("key")
-	regexp.MustCompile(`(?:#define\s+|\(def\s+|\bdefine\(["']|@)` + identifier + `(?:["'],|\s)` + literalStart),
-}
+var declarations = sync.OnceValue(func() []*regexp.Regexp {
+	return []*regexp.Regexp{
+		regexp.MustCompile(identifier + `\s*:[ \t]*` + typeName + `=` + literalStart),                          // NAME: type = "key"
+		regexp.MustCompile(`(?:^|\n|\bconst|\bvar)[ \t]*` + identifier + `[ \t]+[\w.]+[ \t]*=` + literalStart), // NAME type = "key"
+		regexp.MustCompile(identifier + `(?:\[\]|["']\]?)?\s*(?:=>?|:=?)` + literalStart),                      // NAME = "key", NAME: "key"
+		regexp.MustCompile(`(?:^|[\n,{])\s*(\p{Lu}[\p{Lu}\pN_]+)\((?:\s*\w+\s*=)?` + literalStart),             // an enum's NAME("key")
+		regexp.MustCompile(`(?:#define\s+|\(def\s+|\bdefine\(["']|@)` + identifier + `(?:["'],|\s)` + literalStart),
+	}
+})
 
 // genericNames are the folded names of fields and parameters that hold any key.
 var genericNames = []string{
@@ -42,7 +45,7 @@ type constants map[string][]constant
 
 // add records the name to which the literal key w is assigned.
 func (consts constants) add(w word, file string) {
-	for _, pattern := range declarations {
+	for _, pattern := range declarations() {
 		match := pattern.FindSubmatch(w.before)
 		if match == nil || slices.Contains(genericNames, string(fold(nil, match[1]))) {
 			continue

@@ -121,7 +121,7 @@ func (f *Fork) applyAndRejoin(c Command) error {
 		return nil
 	}
 	err := checked.runDue(TransitionChange{Scope: f.scope, ID: id, Action: ChangeActionDue})
-	if ran, ok := checked.Environment().Change(id); err == nil && ok && ran.Executed > 0 && f.hasSameFuture(checked.Environment()) {
+	if ran := checked.Environment(); err == nil && ran.hasExecuted(id) && f.hasSameFuture(ran) {
 		f.state = checked.state
 	}
 	return nil
@@ -143,6 +143,43 @@ func (f *Fork) hasSameFuture(other *Environment) bool {
 	return slices.EqualFunc(env.ScheduledChanges(), other.ScheduledChanges(), func(a, b *Change) bool {
 		return a.ID == b.ID && reflect.DeepEqual(a.Footprint, b.Footprint)
 	})
+}
+
+// checkEarlierSteps is checkEarlierChanges for a trial of Blockers. That function merges the request after each earlier one, to name the
+// cause of a failure. A request that runs as scheduled has no such cause, and a fork finds that out with shared runs.
+func (s *State) checkEarlierSteps(e *Environment, trial *changeTransition) error {
+	c := trial.change
+	if s.runsAsScheduled(e, c.ID, c.StartTime()) {
+		return trial.checkPermanentSchedules(c.StartTime(), c)
+	}
+	return trial.checkEarlierChanges(c.StartTime(), leaderRules())
+}
+
+// runsAsScheduled reports whether a request that is scheduled for a time, and all that precede it, are certainly applied if nothing else
+// is written. It reports false if no request precedes it.
+func (s *State) runsAsScheduled(e *Environment, id string, at int64) bool {
+	c, ok := e.Change(id)
+	if !ok || c.Status != ChangeScheduled || c.NotBefore != at || c.Footprint == nil {
+		return false
+	}
+	if e.HasPendingStops() { // each fork would evaluate them again
+		return false
+	}
+	earlier := e.earlierChanges(c, at, (*Change).IsEnd)
+	if len(earlier) == 0 || len(earlier) > maxEarlierChanges {
+		return false
+	}
+	f, ok := s.Fork(&EnvironmentView{env: e, revision: latestRevision}, s.now, nil, nil)
+	return ok && !slices.ContainsFunc(append(earlier, c), func(next *Change) bool {
+		f.Wait(next.NotBefore)
+		err := f.Run(TransitionChange{Scope: f.scope, ID: next.ID, Action: ChangeActionDue})
+		return err != nil || !f.Environment().hasExecuted(next.ID)
+	})
+}
+
+func (l *changeList) hasExecuted(id string) bool {
+	c, ok := l.Change(id)
+	return ok && c.Executed > 0
 }
 
 // prepareForSharing makes it safe for several forks to continue from the present state.

@@ -55,6 +55,14 @@ func TestRows_AreTheSameWithSharedForks(t *testing.T) {
 		}
 		want := n.scheduledRows(n.store.State())
 		require.Equal(t, want, n.scheduledRows(n.store.State().SharingForks()), "seed %d", seed)
+		for _, c := range n.env().ScheduledChanges() {
+			// The verdict on scheduling a request again runs the earlier requests without a fork.
+			again := action(c.ID, fsm.ChangeActionSchedule)
+			again.At = c.NotBefore
+			if v := n.store.State().MergeVerdict(n.env(), c, again); v.LaterConflict != "" {
+				require.False(t, coverage.Of(n.store.State().SharingForks(), n.env(), c, n.now).CanRun(), "seed %d", seed)
+			}
+		}
 		compared += len(want)
 	}
 	require.Greater(t, compared, 20)

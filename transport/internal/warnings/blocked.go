@@ -21,6 +21,7 @@ func (*Checker) blockedWarnings(_ context.Context, w *Write) (warnings problem.L
 	if before == nil || !w.Receipt.GetChanged() {
 		return nil
 	}
+	before, after = before.SharingForks(), after.SharingForks()
 	for _, env := range after.Environments(caller.Tenant) {
 		scheduled, launched := env.ScheduledChanges(), launch != nil && fsm.TargetOf(launch).Environment == env.Key()
 		old, existed := before.Environment(caller.Tenant, env.Key())

@@ -252,7 +252,7 @@ var requests = []row{
 	{name: "hoist flag set, which cuts a schedule", job: one, steps: "hoist flag set cut-{i} --split on=5%,off=95%",
 		before: "hoist flag create cut-{i} --split on=10%,off=90% --enabled\nhoist flag schedule create cut-{i} --percentage 50 --at +99h"},
 	{name: "hoist flag set, with 10 scheduled requests", job: one, steps: "hoist flag set ramp-{i} --description edited",
-		before: planRamp("ramp-{i}", 10), limit: 2 * time.Second},
+		before: planRamp("ramp-{i}", 10)},
 	{job: one, steps: "hoist promotion create --from dev --to staging --flag probe-55", before: editProbeInDev + "created-{i}"},
 	{job: one, steps: "hoist promotion validate {id}", before: editProbeInDev + "validated-{i}\n" + promoteProbe},
 	{job: one, steps: "hoist promotion execute {id}", before: editProbeInDev + "executed-{i}\n" + promoteProbe + validateRequest},

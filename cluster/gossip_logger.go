@@ -47,7 +47,8 @@ func (l gossipLog) Handle(ctx context.Context, r slog.Record) error {
 func keyAdvice(text string) string {
 	for _, found := range []string{"encryption is not configured", "remote state is not encrypted", "no installed keys could decrypt"} {
 		if strings.Contains(strings.ToLower(text), found) {
-			return "the two servers do not have the same gossip key: set gossip_key_file on both, or insecure to join a cluster that has no key"
+			return "the two servers do not have the same gossip key: " +
+				"set gossip_key_file on both, or insecure to join a cluster that has no key"
 		}
 	}
 	return ""

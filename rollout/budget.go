@@ -9,6 +9,7 @@ import (
 
 	"github.com/hoistflags/hoist/fsm"
 	"github.com/hoistflags/hoist/fsm/model"
+	"github.com/hoistflags/hoist/fsm/replay/stateversion"
 	"github.com/hoistflags/hoist/internal/format/reasons"
 	"github.com/hoistflags/hoist/internal/format/safetext"
 	"github.com/hoistflags/hoist/internal/leader/proposal"
@@ -29,6 +30,7 @@ func (s Sources) MeasureBudget(ctx context.Context, environment string, b *model
 		return model.Burn{
 			Failing: fmt.Sprintf("the total query finds no series in %s: nothing was counted, or the metric name is wrong",
 				formatDays(b.Span().Of())),
+			MissingSeries: true,
 		}
 	}
 	if math.IsNaN(spent) {
@@ -42,8 +44,11 @@ func (s Sources) MeasureBudget(ctx context.Context, environment string, b *model
 		return model.Burn{Failing: safetext.Clip(reasons.PartialResponse + r.partial)}
 	}
 	if spent == 0 { // a renamed counter must not lift a freeze either
-		if missing, _ := s.findMissingSeries(ctx, args, &model.Metric{BurnRate: &r.gate}); missing != "" {
-			return model.Burn{Failing: safetext.Sanitize("it "+missing, maxOutcomesDetail)}
+		switch missing, err := s.findMissingSeries(ctx, args, &model.Metric{BurnRate: &r.gate}); {
+		case err != nil:
+			return model.Burn{Failing: errorDetail(uncheckedNames, err)}
+		case missing != "":
+			return model.Burn{Failing: safetext.Sanitize("it "+missing, maxOutcomesDetail), MissingSeries: true}
 		}
 	}
 	out := model.Burn{
@@ -125,10 +130,10 @@ func (s *session) checkBudget(now time.Time, env *fsm.Environment) time.Time {
 	}
 	switch {
 	case probe.burn != nil:
-		// Skip the proposal if the state already has this tier, or if the measurement failed again. New numbers alone do not justify a log
-		// entry.
-		if burn.At > 0 && probe.burn.Tier == burn.Tier && probe.burn.Failing == burn.Failing ||
-			probe.burn.Failing != "" && burn.Failing != "" {
+		if s.controller.Store.State().ClusterVersion() < stateversion.MissingSeries {
+			probe.burn.MissingSeries = false
+		}
+		if !changesBurn(burn, *probe.burn) {
 			probe.burn = nil
 			break
 		}
@@ -151,6 +156,17 @@ func (s *session) checkBudget(now time.Time, env *fsm.Environment) time.Time {
 		s.working.Go(func() { s.runBudgetProbe(at, probe, b) })
 	}
 	return probe.next
+}
+
+// changesBurn reports whether a measurement justifies a log entry. New numbers alone do not, nor does a repeated failure.
+func changesBurn(stored, measured model.Burn) bool {
+	switch {
+	case measured.MissingSeries && !stored.MissingSeries: // its notification is due, even if an outage came first
+		return true
+	case measured.Failing != "":
+		return stored.Failing == ""
+	}
+	return stored.At == 0 || stored.Failing != "" || measured.Tier != stored.Tier
 }
 
 // runBudgetProbe measures a budget outside the controller loop, stores the result in the probe and wakes the loop.

@@ -23,6 +23,9 @@ const seriesLookback = "1d"
 // and continue with a warning.
 const seriesCheckVersion = 14
 
+// uncheckedNames precedes the error of a failed lookup.
+const uncheckedNames = "the names in the query could not be checked: "
+
 // CheckSeries returns a problem for each deciding metric of a rollout that could never count an error. r need not be stored. A source
 // that does not respond gives no problem, because the measurements repeat the check.
 func (s Sources) CheckSeries(ctx context.Context, environment string, r *model.Rollout) (problems model.Problems) {
@@ -39,7 +42,13 @@ func (s Sources) CheckSeries(ctx context.Context, environment string, r *model.R
 }
 
 // withholdIfSeriesMissing keeps a measurement of a rollout from passing if it could not have counted an error.
-func (s Sources) withholdIfSeriesMissing(ctx context.Context, environment string, r *model.Rollout, spec *model.Metric, m *model.Measurement) {
+func (s Sources) withholdIfSeriesMissing(
+	ctx context.Context,
+	environment string,
+	r *model.Rollout,
+	spec *model.Metric,
+	m *model.Measurement,
+) {
 	if m.Verdict != model.VerdictSuccessful {
 		return
 	}
@@ -49,19 +58,29 @@ func (s Sources) withholdIfSeriesMissing(ctx context.Context, environment string
 	case missing != "":
 		m.Detail = safetext.Sanitize("it "+missing, maxOutcomesDetail)
 	case err != nil && r.StartVersion >= seriesCheckVersion:
-		m.Verdict, m.Detail = model.VerdictUndecided, errorDetail("the names in the query could not be checked: ", err)
+		m.Verdict, m.Detail = model.VerdictUndecided, errorDetail(uncheckedNames, err)
 	}
 }
 
-// noteMissingSeries adds to a guard's successful measurement why it could not have counted an error. The verdict stays, so that stored
-// templates keep working, and a failed lookup is left to the next measurement.
-func (s Sources) noteMissingSeries(ctx context.Context, args *strings.Replacer, spec *model.Metric, m *model.Measurement) {
+// noteMissingSeries adds to a guard's successful measurement why it could not have counted an error. The verdict stays, so that no
+// setting of the metric can revert the write; the leader's verdict on the guard reads the note. A failed lookup keeps the previous note.
+func (s Sources) noteMissingSeries(ctx context.Context, args *strings.Replacer, metric *model.GuardMetric, m *model.Measurement) {
 	if m.Verdict != model.VerdictSuccessful {
 		return
 	}
-	if missing, _ := s.findMissingSeries(ctx, args, spec); missing != "" {
+	previous := metric.State.Newest()
+	switch missing, err := s.findMissingSeries(ctx, args, &metric.Spec); {
+	case missing != "":
 		m.Detail = safetext.Sanitize(missing, maxOutcomesDetail)
+	case err != nil && reasons.Of(previous).MissingSeries:
+		m.Detail = previous.Detail
 	}
+}
+
+// FindMissingName returns which name of a series selector the Prometheus at an address lacks, or "".
+func (s Sources) FindMissingName(ctx context.Context, address, selector string) (string, error) {
+	at := model.Prometheus{Address: address, Query: selector + " or vector(0)"}
+	return (&seriesFinder{sources: s, args: strings.NewReplacer(), at: at}).describeQuery(ctx)
 }
 
 // findMissingSeries returns why a metric could never count an error, as the rest of a sentence about the metric, or "".
@@ -77,15 +96,12 @@ func (s Sources) findMissingSeries(ctx context.Context, args *strings.Replacer, 
 	default:
 		finder.at = *spec.Prometheus
 	}
-	for _, alternatives := range condition.Defaults(args.Replace(finder.at.Query)) {
-		if missing := finder.describeDefault(ctx, alternatives); finder.err != nil {
-			return "", finder.err
-		} else if missing != "" {
-			return fmt.Sprintf("%s: %s. Correct the name, or, if it appears only with the first error, add the line `%s` to the query",
-				reasons.MissingSeries, missing, condition.OptionalMark), nil
-		}
+	missing, err := finder.describeQuery(ctx)
+	if missing == "" {
+		return "", err
 	}
-	return "", nil
+	return fmt.Sprintf("%s: %s. Correct the name, or, if it appears only with the first error, add the line `%s` to the query",
+		reasons.MissingSeries, missing, condition.OptionalMark), nil
 }
 
 // seriesFinder looks up names in the Prometheus of a metric.
@@ -94,6 +110,18 @@ type seriesFinder struct {
 	args    *strings.Replacer
 	at      model.Prometheus
 	err     error // of the first query without a complete response; the finder's results are then meaningless
+}
+
+// describeQuery returns the first name under a default that does not exist, or "".
+func (f *seriesFinder) describeQuery(ctx context.Context) (string, error) {
+	for _, alternatives := range condition.Defaults(f.args.Replace(f.at.Query)) {
+		if missing := f.describeDefault(ctx, alternatives); f.err != nil {
+			return "", f.err
+		} else if missing != "" {
+			return missing, nil
+		}
+	}
+	return "", nil
 }
 
 // describeDefault returns what the first alternative lacks, or "" if any alternative can have a value.

@@ -44,6 +44,10 @@ type Burn struct {
 	Long    Duration `json:"long,omitzero"`     // the longer window of the current tier
 	At      int64    `json:"at,omitzero"`       // time of the last change; leader time, unix ms
 	Failing string   `json:"failing,omitempty"` // why measuring fails; Tier is then the last known one
+
+	// MissingSeries is set from a failure that is due to a name which Prometheus lacks, until a measurement succeeds. Since state version
+	// 14.
+	MissingSeries bool `json:"missingSeries,omitzero"`
 }
 
 // BurnTier classifies how fast an error budget is being consumed.

@@ -136,6 +136,8 @@ type MetricOutcomes struct {
 	// ServersOnly limits the metric to events that are known to come from a server. The start decides it, so that the rule never changes
 	// while users are counted. Since state version 13.
 	ServersOnly bool `json:"serversOnly,omitzero"`
+	// ReportedMissingSeries is set once an experiment has announced that Prometheus lacks a name of the metric. Since state version 14.
+	ReportedMissingSeries bool `json:"reportedMissingSeries,omitzero"`
 }
 
 // OutcomeCount holds the totals of the users of one arm whose window has passed.

@@ -104,6 +104,9 @@ var severities = map[string]Severity{
 	"cluster.frozen":            Warning,
 	"cluster.restored":          Warning,
 	"cluster.recovered":         Warning,
+
+	"environment.budget_unmeasured": Warning,
+	"experiment.metric_unmeasured":  Warning,
 }
 
 // SeverityOf returns the severity of an event type.
@@ -130,6 +133,7 @@ var eventActions = map[string]string{
 	"recover": "recovered", "comment": "commented", "configure": "configured", "expire": "changed", "migrate": "changed",
 	"reset-approvals": "approvals_reset", "block": "blocked", "weaken": "weakened", partialApproval: "approval_added",
 	"hold": "held", "remind": "still_held", "not-ready": "not_ready",
+	"budget-unmeasured": "budget_unmeasured", "metric-unmeasured": "metric_unmeasured",
 }
 
 // silentVerbs are audit verbs that cause no notification: sign-ins, periodic measurements, the firing of a trigger, whose effects
@@ -157,7 +161,8 @@ func eventTypes() []string {
 	types := slices.Concat(rolloutEventTypes, fsm.GuardNotificationKinds(), []string{"cluster.restored", "cluster.recovered", eventSkipped})
 	for _, verb := range append(fsm.Verbs(), "change.fail", "change.execute", "change.rollback-requested", "experiment.guardrail-failed",
 		"change.reset-approvals", "change.block", "change.weaken", "schedule.weaken", "change."+partialApproval,
-		"change.hold", "change.remind", "schedule.hold", "schedule.remind", "change.not-ready", "schedule.not-ready") {
+		"change.hold", "change.remind", "schedule.hold", "schedule.remind", "change.not-ready", "schedule.not-ready",
+		"environment.budget-unmeasured", "experiment.metric-unmeasured") {
 		noun, does, _ := strings.Cut(verb, ".")
 		what, ok := eventActions[does]
 		if !ok || noun == "rollout" || noun == "batch" || slices.Contains(silentVerbs, verb) {

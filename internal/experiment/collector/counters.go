@@ -13,6 +13,7 @@ import (
 
 	"github.com/hoistflags/hoist/fsm"
 	"github.com/hoistflags/hoist/fsm/model"
+	"github.com/hoistflags/hoist/fsm/replay/stateversion"
 	"github.com/hoistflags/hoist/internal/experiment/outcomes"
 )
 
@@ -20,6 +21,15 @@ import (
 type Counters interface {
 	// Increase returns how much both counters grew between two times, by variant. A variant without a series is omitted.
 	Increase(ctx context.Context, c model.Counters, from, until time.Time) (events, total map[string]int64, err error)
+	// FindMissingName returns which name in the selector of the events Prometheus lacks, or "".
+	FindMissingName(ctx context.Context, c model.Counters) (string, error)
+}
+
+// missingNameError is the problem of a metric whose events could never be counted.
+type missingNameError string
+
+func (e missingNameError) Error() string {
+	return string(e) + "; correct the name, or initialize that series to 0 in the application"
 }
 
 // A block of counters exceeds shortestBlock while an arm has no requests, and after an outage of Prometheus.
@@ -35,6 +45,8 @@ type counterReading struct {
 	metric  *model.MetricOutcomes
 	block   *model.OutcomeBlock // nil: nothing can be counted yet
 	problem string              // shown in the results; empty if there is no problem
+
+	missingSeries bool // the problem is a missingNameError, and the cluster can announce it
 }
 
 // readCounters concurrently queries all Prometheus metrics that are due.
@@ -55,13 +67,21 @@ func (c *Collector) readCounters(ctx context.Context, running *subjects, now tim
 				out[s] = append(out[s], r)
 				request.Go(func() {
 					if err := r.queryCounters(ctx, c.cfg.Counters, s, stretch); err != nil {
-						r.problem = sanitize(err.Error())
+						c.setProblem(r, err)
 					}
 				})
 			}
 		}
 	}
 	return out
+}
+
+// setProblem stores the error of a reading.
+func (c *Collector) setProblem(r *counterReading, err error) {
+	r.problem = sanitize(err.Error())
+	if c.cfg.Store.State().ClusterVersion() >= stateversion.MissingSeries {
+		r.missingSeries = errors.As(err, new(missingNameError))
+	}
 }
 
 // nextInterval returns the next time range to count. It lies in the latest round and ends at a pause, during which every request gets the
@@ -102,10 +122,22 @@ func (r *counterReading) queryCounters(ctx context.Context, source Counters, s *
 	if events[""] > 0 {
 		err = cmp.Or(err, fmt.Errorf("%s has series without the label of the variant; they are not counted", q.Events))
 	}
+	if err == nil && len(events) == 0 {
+		err = checkNames(ctx, source, q)
+	}
 	whole := block.Excess == 0 && !slices.ContainsFunc(block.Arms, func(a model.OutcomeCount) bool { return a.Users == 0 })
 	if whole || stretch.Ends || len(total) == 0 {
 		s.score(r.index, *r.metric, block)
 		r.block = block
+	}
+	return err
+}
+
+// checkNames tells a wrong name from requests without the event, because neither has a series.
+func checkNames(ctx context.Context, source Counters, q model.Counters) error {
+	missing, err := source.FindMissingName(ctx, q)
+	if missing != "" {
+		return missingNameError(missing)
 	}
 	return err
 }
@@ -115,8 +147,9 @@ func (r *counterReading) addTo(command *fsm.RecordOutcomes) {
 	if r.block != nil {
 		command.Blocks = append(command.Blocks, *r.block)
 	}
-	if r.problem != r.metric.Problem {
-		command.Problems = append(command.Problems, fsm.MetricProblem{Metric: r.metric.Metric.Key, Problem: r.problem})
+	if r.problem != r.metric.Problem || r.missingSeries && !r.metric.ReportedMissingSeries {
+		command.Problems = append(command.Problems,
+			fsm.MetricProblem{Metric: r.metric.Metric.Key, Problem: r.problem, MissingSeries: r.missingSeries})
 	}
 }
 

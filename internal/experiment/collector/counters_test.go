@@ -21,6 +21,7 @@ type countersCluster struct {
 	leader        *server
 	events, total map[string]int64
 	err           error
+	missingName   string
 }
 
 func clusterWithPrometheusExperiment(t *testing.T, guardrails ...string) *countersCluster {
@@ -60,6 +61,10 @@ func (c *countersCluster) Increase(_ context.Context, _ model.Counters, from, un
 		return out
 	}
 	return grown(c.events), grown(c.total), c.err
+}
+
+func (c *countersCluster) FindMissingName(context.Context, model.Counters) (string, error) {
+	return c.missingName, nil
 }
 
 // resultsAfter lets time pass as Run does, and returns the results.
@@ -119,6 +124,29 @@ func TestCounters_ReportInconsistentSeries(t *testing.T) {
 		spoil(c)
 		require.Contains(t, c.resultsAfter(15 * time.Minute).Notes[1], want)
 	}
+}
+
+func TestCounters_AnnounceMissingNameOnce(t *testing.T) {
+	c := clusterWithPrometheusExperiment(t)
+	seq, _ := c.store.State().AuditHead()
+	c.events = nil
+	c.resultsAfter(10 * time.Minute)
+	require.Empty(t, c.store.State().Audit(seq, 10), "a healthy service has no series of errors")
+
+	c.missingName = "no series of bad has the label code"
+	require.Contains(t, c.resultsAfter(10 * time.Minute).Notes[1], c.missingName)
+	c.err = errors.New("connection refused")
+	c.resultsAfter(10 * time.Minute)
+	c.err = nil
+	c.electNewLeader()
+	c.resultsAfter(10 * time.Minute)
+	events := c.store.State().Audit(seq, 10)
+	require.Len(t, events, 1)
+	require.Equal(t, "experiment.metric-unmeasured", events[0].Verb)
+	require.Contains(t, events[0].Reason, `metric "errors" cannot be measured: `+c.missingName)
+
+	c.events = map[string]int64{"off": 1, "on": 1}
+	require.Len(t, c.resultsAfter(10*time.Minute).Notes, 1, "the first event ends the problem")
 }
 
 func TestHistory_IsBoundedAndMatchesResults(t *testing.T) {

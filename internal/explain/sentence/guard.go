@@ -9,7 +9,6 @@ import (
 
 	"github.com/hoistflags/hoist/evaluator/message"
 	"github.com/hoistflags/hoist/fsm/model"
-	"github.com/hoistflags/hoist/internal/format/reasons"
 )
 
 // Guard describes the outcome of a guard with its reason, or what the guard is watching for.
@@ -109,9 +108,6 @@ func GuardGaps(g *model.Guard) string {
 		}
 		if s.NoData > 0 && !s.DryRun {
 			gaps = append(gaps, fmt.Sprintf("%d of %d queries of %s had no data", s.NoData, s.Total(), s.Name))
-		}
-		if last := s.Newest(); reasons.Of(last).MissingSeries && !s.DryRun {
-			gaps = append(gaps, s.Name+" "+last.Detail)
 		}
 	}
 	return strings.Join(gaps, ", and ")

@@ -11,6 +11,7 @@ import (
 	"github.com/hoistflags/hoist/fsm/replay/stateversion"
 	"github.com/hoistflags/hoist/fsm/replay/verdict"
 	"github.com/hoistflags/hoist/internal/explain/sentence"
+	"github.com/hoistflags/hoist/internal/format/reasons"
 	"github.com/hoistflags/hoist/internal/leader/coverage"
 	"github.com/hoistflags/hoist/internal/leader/querywindow"
 )
@@ -122,10 +123,14 @@ func attributeFailure(v *verdict.Guard, env *fsm.Environment, g *model.Guard, st
 }
 
 // concludeWithoutFailure completes the verdict on a guard in which no metric has a failing row. It adopts the state machine's result,
-// unless the guard was too short to show the write.
+// unless the guard could not have seen a failure of the write.
 func concludeWithoutFailure(v *verdict.Guard, result *model.Guard) {
 	if reason, failing := doubtShortGuard(result); reason != "" {
 		v.Status, v.Reason, v.Failing = model.GuardInconclusive, reason, failing
+		return
+	}
+	if reason := doubtMissingSeries(result); reason != "" {
+		v.Status, v.Reason = model.GuardInconclusive, reason
 		return
 	}
 	v.Status = result.Status
@@ -138,6 +143,19 @@ func concludeWithoutFailure(v *verdict.Guard, result *model.Guard) {
 			v.Reason += "; " + gaps
 		}
 	}
+}
+
+// doubtMissingSeries returns why a deciding metric of a passed guard could never count an error, or "".
+func doubtMissingSeries(result *model.Guard) string {
+	if result.Status != model.GuardPassed {
+		return ""
+	}
+	for i := range result.Metrics {
+		if state := &result.Metrics[i].State; !state.DryRun && reasons.Of(state.Newest()).MissingSeries {
+			return "metric " + state.Name + " " + state.Newest().Detail
+		}
+	}
+	return ""
 }
 
 func hasFailedMeasurement(m model.GuardMetric) bool { return !m.State.DryRun && m.State.Failed > 0 }

@@ -23,6 +23,12 @@ func (s *Source) Increase(ctx context.Context, c outcome.Counters, from, until t
 	return events, total, err
 }
 
+// FindMissingName returns which name in the selector of the events Prometheus lacks, or "".
+func (s *Source) FindMissingName(ctx context.Context, c outcome.Counters) (string, error) {
+	_, series, _ := c.Events.Parts()
+	return rollout.Sources{Prometheus: s}.FindMissingName(ctx, c.Endpoint(), series)
+}
+
 // growthQuery returns a query for the latest sample of each series in a span, minus its latest sample in the preceding hour. A series that
 // is new, or that decreased because its process restarted, counts from zero. If no series of the total existed before, Prometheus has just
 // started scraping and the counters include requests of unknown age, so the result is empty.

@@ -37,6 +37,16 @@ func TestRealPrometheus_FindsNamesThatADefaultHides(t *testing.T) {
 		return len(values) > 0
 	}, time.Minute, 200*time.Millisecond)
 
+	for events, want := range map[model.Counter]string{
+		`sum by (variant) (requests_total{status=~"5.."})`: "",
+		`sum by (variant) (requests_total{code=~"5.."})`:   "no series of requests_total has the label code",
+		`sum(errors_total) by (variant)`:                   "Prometheus has no series named errors_total",
+	} {
+		missing, err := prometheus.New(http.DefaultTransport).FindMissingName(t.Context(), model.Counters{Address: address, Events: events})
+		require.NoError(t, err)
+		require.Equal(t, want, missing, events)
+	}
+
 	for errors, missing := range map[string]string{
 		`sum(rate(requests_total{status=~"5.."}[1m]))`:                             "",
 		`sum(rate(requests_total{status=~"5..", region="us"}[1m]))`:                "",
@@ -74,21 +84,22 @@ func TestRealPrometheus_FindsNamesThatADefaultHides(t *testing.T) {
 				Total:  strings.ReplaceAll(total, "1m", "{{window}}"),
 				Period: 3_600_000,
 			})
-			warnings, err := sources.ProbeGuard(t.Context(), "production",
+			warnings, guardErr := sources.ProbeGuard(t.Context(), "production",
 				&model.Guard{Metrics: []model.GuardMetric{{Spec: plan.Analysis.Background.Metrics[0]}}})
-			require.NoError(t, err, "a stored guard keeps working")
-			require.Equal(t, model.VerdictSuccessful, earlier.Verdict, "and so does a rollout of an earlier release")
+			require.Empty(t, warnings)
+			require.Equal(t, model.VerdictSuccessful, earlier.Verdict, "a rollout of an earlier release keeps working")
 
 			if missing == "" {
 				require.Empty(t, problems)
 				require.Equal(t, model.VerdictSuccessful, current.Verdict, current.Detail)
-				require.Empty(t, earlier.Detail+burn.Failing+strings.Join(warnings, ""))
+				require.Empty(t, earlier.Detail+burn.Failing)
+				require.NoError(t, guardErr)
 				return
 			}
 			require.ErrorContains(t, problems, missing)
 			require.ErrorContains(t, problems, "# hoist: optional")
 			require.Equal(t, model.VerdictUndecided, current.Verdict)
-			for _, text := range []string{current.Detail, earlier.Detail, burn.Failing, strings.Join(warnings, "")} {
+			for _, text := range []string{current.Detail, earlier.Detail, burn.Failing, fmt.Sprint(guardErr)} {
 				require.Contains(t, text, missing)
 			}
 		})

@@ -254,3 +254,24 @@ func TestElections_WitnessVotesForServerWithShortTimeouts(t *testing.T) {
 		require.Less(t, timeWrite(t, older), time.Second)
 	})
 }
+
+func TestAbsentSince_CoversAFreezeAndTheSecondsAfterIt(t *testing.T) {
+	withAutoProfile(t, 3, func(t *testing.T, c *clustertest.Cluster, _ *clustertest.Member) {
+		for _, m := range c.Members() { // one of them leads when its turn comes
+			requireAbsence := func(want bool, since time.Time) {
+				got, isAbsent := m.Node().AbsentSince()
+				require.Equal(t, want, isAbsent)
+				require.WithinDuration(t, since, got, 300*time.Millisecond)
+			}
+			requireAbsence(false, time.Time{})
+			frozenAt := time.Now()
+			c.Network.Pause(m.Name)
+			time.Sleep(10 * time.Second)
+			requireAbsence(true, frozenAt)
+			c.Network.Resume(m.Name)
+			time.Sleep(2 * time.Second)
+			requireAbsence(true, frozenAt)
+			time.Sleep(15 * time.Second)
+		}
+	})
+}

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"strings"
 	"sync"
 	"time"
 
@@ -50,39 +51,40 @@ func isMitigation(cmd fsm.Command) bool {
 	return false
 }
 
-// electionNode is a Node that can replace a silent leader early.
-type electionNode interface {
+// clusterNode is a Node with peers. See cluster.Node for its methods.
+type clusterNode interface {
 	HastenElection() (release func())
+	AbsentSince() (since time.Time, isAbsent bool)
 }
 
 // mitigate is writeOnce for a mitigation. If the write fails for a reason that may pass, the caller gets that error at once, so that it
 // can try another server, and this server keeps trying.
 func (wr *writer) mitigate(ctx context.Context, req Request, builder commandBuilder) (*hoistv1.Receipt, error) {
-	if node, ok := wr.node.(electionNode); ok {
+	deadline, sent := time.Now().Add(mitigationTime), sentNow(wr.store.State())
+	first := builder
+	if node, ok := wr.node.(clusterNode); ok {
 		defer node.HastenElection()()
+		if since, isAbsent := node.AbsentSince(); isAbsent && hasCallerLeft(ctx) {
+			sent = sending{at: since}
+			first = withoutEndedStops(builder, req, sent)
+		}
 	}
-	arrived := arrivalAt(wr.store.State())
-	receipt, err := wr.writeOnce(ctx, req, builder)
+	receipt, err := wr.writeOnce(ctx, req, first)
 	failed, isWriteError := errors.AsType[*apierror.WriteError](err)
-	if !isWriteError || !mayPass(err) {
+	if !isWriteError || !mayPass(err) && !errors.Is(err, errStopEnded) {
 		return receipt, err
 	}
-	arrived.isDelayed = ctx.Err() != nil && time.Since(arrived.at) < leftAtOnce
 	req.Options = cmp.Or(proto.CloneOf(req.Options), &hoistv1.WriteOptions{})
 	req.Options.RequestId = failed.RequestID // the first attempt may be in the log
-	logFailure := func(cause error) {
-		wr.logger.Error("a kill, pause or abort was not applied", "actor", req.Caller.Actor.ID, "tenant", req.Caller.Tenant,
-			"request_id", failed.RequestID, "write", describeMitigation(wr.store.State(), builder), "error", cause)
+	retry := func(ctx context.Context) {
+		wr.logMitigation(req, builder, wr.retryMitigation(ctx, req, withoutEndedStops(builder, req, sent)))
 	}
-	if !wr.retries.start(req, arrived.at.Add(mitigationTime), func(ctx context.Context) {
-		if cause := wr.retryMitigation(ctx, req, withoutEndedStops(builder, req, arrived)); cause != nil {
-			logFailure(cause)
-		}
-	}) {
-		logFailure(err)
+	if !wr.retries.start(req, deadline, retry) {
+		wr.logMitigation(req, builder, err)
 		return nil, err
 	}
-	failed.Err = withMoreDetail(failed.Err, fmt.Sprintf("this server keeps trying for %.0f s", mitigationTime.Seconds()))
+	failed.Err = withMoreDetail(failed.Err,
+		fmt.Sprintf("this server keeps trying for %.0f s, so check the result afterwards", mitigationTime.Seconds()))
 	return nil, failed
 }
 
@@ -115,20 +117,35 @@ func mayPass(err error) bool {
 	return errors.Is(err, context.Canceled) || errors.Is(err, context.DeadlineExceeded)
 }
 
-// describeMitigation names a mitigation in the log, such as "flag.kill checkout in production".
-func describeMitigation(state *fsm.State, builder commandBuilder) string {
+// logMitigation logs the result that the caller of a mitigation has not received.
+func (wr *writer) logMitigation(req Request, builder commandBuilder, err error) {
+	logger := wr.logger.With("write", describeMitigation(wr.store.State(), req, builder), "actor", req.Caller.Actor.ID,
+		"tenant", req.Caller.Tenant, "request_id", req.Options.GetRequestId())
+	if err != nil {
+		logger.Error("gave up on a kill, pause or abort", "error", err)
+		return
+	}
+	logger.Info("a kill, pause or abort is in effect after a retry")
+}
+
+// describeMitigation names a mitigation, such as "flag.kill checkout in production".
+func describeMitigation(state *fsm.State, req Request, builder commandBuilder) string {
 	cmd, err := builder.build(state)
 	if err != nil {
 		return err.Error()
 	}
-	parts, target := unbatched(cmd), fsm.TargetOf(cmd)
-	if len(parts) > 0 {
-		cmd, target = parts[0], fsm.TargetOf(parts[0])
+	verb, keys := cmd.Verb(), []string(nil)
+	for _, part := range unbatched(cmd) {
+		verb, keys = part.Verb(), append(keys, fsm.TargetOf(part).Key)
 	}
-	if len(parts) > 1 {
-		target.Key += fmt.Sprintf(" and %d more", len(parts)-1)
+	if trigger, exists := state.Token(req.Caller.Actor.Token); exists && trigger.Kind == model.TokenTrigger {
+		keys = trigger.Flags
 	}
-	return cmd.Verb() + " " + target.Key + " in " + target.Environment
+	const maxKeys = 10
+	if len(keys) > maxKeys {
+		keys = append(keys[:maxKeys:maxKeys], fmt.Sprintf("and %d more", len(keys)-maxKeys))
+	}
+	return verb + " " + strings.Join(keys, ", ") + " in " + fsm.TargetOf(cmd).Environment
 }
 
 // mitigationRetries runs the retries of mitigations whose first attempt has failed.

@@ -1,6 +1,7 @@
 package operations
 
 import (
+	"context"
 	"errors"
 	"math"
 	"slices"
@@ -12,36 +13,41 @@ import (
 	"github.com/hoistflags/hoist/fsm/replay/itemnode"
 )
 
-// leftAtOnce is the time in which a server notices that a connection was closed before its request was read.
-const leftAtOnce = 100 * time.Millisecond
-
 var errStopEnded = errors.New("it was dropped, because it would undo a later unkill, enable, resume or retry")
 
-// arrival is the moment at which a server has read a mitigation.
-type arrival struct {
+// sending is the earliest moment at which a mitigation is taken to have been sent.
+type sending struct {
 	at       time.Time
-	auditSeq uint64 // the newest audit event that the server had
-	// isDelayed is set if the caller had left already. The request may then have waited in a buffer for any time, as in a frozen server.
-	isDelayed bool
+	auditSeq uint64 // of an audit event that precedes it, or 0
 }
 
-func arrivalAt(state *fsm.State) arrival {
+func sentNow(state *fsm.State) sending {
 	seq, _ := state.AuditHead()
-	return arrival{at: time.Now(), auditSeq: seq}
+	return sending{at: time.Now(), auditSeq: seq}
 }
 
-// laterEvents returns the audit events of an environment that happened after the arrival. Their position is not enough to decide that,
+// hasCallerLeft reports whether the connection of a request was closed before the server has read it. The server notices that only
+// after the request, so this takes a moment.
+func hasCallerLeft(ctx context.Context) bool {
+	select {
+	case <-ctx.Done():
+		return true
+	case <-time.After(100 * time.Millisecond):
+		return false
+	}
+}
+
+// laterEvents returns the audit events of an environment that happened after the sending. Their position is not enough to decide that,
 // because a server that is cut off also lacks earlier events.
-func (a arrival) laterEvents(state *fsm.State, scope model.Scope) []model.Audit {
-	return slices.DeleteFunc(state.Audit(a.auditSeq, math.MaxInt), func(event model.Audit) bool {
-		isEarlier := !a.isDelayed && event.At < a.at.UnixMilli()
-		return isEarlier || event.Tenant != scope.Tenant || event.Environment != scope.Environment
+func (s sending) laterEvents(state *fsm.State, scope model.Scope) []model.Audit {
+	return slices.DeleteFunc(state.Audit(s.auditSeq, math.MaxInt), func(event model.Audit) bool {
+		return event.At < s.at.UnixMilli() || event.Tenant != scope.Tenant || event.Environment != scope.Environment
 	})
 }
 
-// withoutEndedStops returns a builder for the retries of a mitigation. It leaves out the stops that a write has ended since the arrival,
+// withoutEndedStops returns a builder for the retries of a mitigation. It leaves out the stops that a write has ended since the sending,
 // and fails with errStopEnded if none is left.
-func withoutEndedStops(builder commandBuilder, req Request, arrived arrival) commandBuilder {
+func withoutEndedStops(builder commandBuilder, req Request, sent sending) commandBuilder {
 	return computedCommand(func(state *fsm.State) (fsm.Command, error) {
 		cmd, err := builder.build(state)
 		if err != nil {
@@ -53,7 +59,7 @@ func withoutEndedStops(builder commandBuilder, req Request, arrived arrival) com
 			return cmd, nil // fsm rejects it
 		}
 		scope := model.Scope{Tenant: target.Tenant, Environment: target.Environment}
-		ends := stopEnds{env: env, events: arrived.laterEvents(state, scope)}
+		ends := stopEnds{env: env, events: sent.laterEvents(state, scope)}
 		ends.trigger, _ = state.Token(req.Caller.Actor.Token)
 		parts := unbatched(cmd)
 		remaining := slices.DeleteFunc(slices.Clone(parts), ends.includes)

@@ -16,19 +16,34 @@ import (
 	hoistv1 "github.com/hoistflags/hoist/transport/api/hoist/v1"
 	"github.com/hoistflags/hoist/transport/internal/alerts"
 	"github.com/hoistflags/hoist/transport/internal/operations"
+	"github.com/hoistflags/hoist/transport/source"
 )
 
 // cutOffServer is a server that can lose its leader. fixture.apply stands for the writes through other servers.
 type cutOffServer struct {
 	*fixture
 	isCutOff atomic.Bool
+	frozenAt time.Time    // when its last freeze began, or zero
 	log      bytes.Buffer // read it only after synctest.Wait
+}
+
+type cutOffNode struct {
+	source.Node
+	server *cutOffServer
+}
+
+func (cutOffNode) HastenElection() func() { return func() {} }
+
+func (n cutOffNode) AbsentSince() (time.Time, bool) {
+	return n.server.frozenAt, !n.server.frozenAt.IsZero()
 }
 
 func withCutOffServer(t *testing.T, test func(t *testing.T, s *cutOffServer)) {
 	synctest.Test(t, func(t *testing.T) {
 		s := &cutOffServer{}
-		s.fixture = newFixture(t, func(cfg *operations.Config) { cfg.Logger = slog.New(slog.NewTextHandler(&s.log, nil)) })
+		s.fixture = newFixture(t, func(cfg *operations.Config) {
+			cfg.Node, cfg.Logger = cutOffNode{cfg.Node, s}, slog.New(slog.NewTextHandler(&s.log, nil))
+		})
 		s.node.readIndex = func() error {
 			if s.isCutOff.Load() {
 				return &model.Error{Kind: model.KindNoQuorum, Detail: "no leader"}
@@ -158,7 +173,7 @@ func TestMitigation_IsAppliedWhenTheLeaderReturns(t *testing.T) {
 				require.False(t, m.isStopped())
 				s.reconnect()
 				require.True(t, m.isStopped())
-				require.Empty(t, s.log.String())
+				require.Contains(t, s.log.String(), "is in effect after a retry")
 			})
 		})
 	}
@@ -185,28 +200,42 @@ func TestMitigation_NeverUndoesALaterEndOfItsStop(t *testing.T) {
 	}
 }
 
-// A server that is cut off learns of an earlier unkill only after the kill has arrived. The kill is the newer write, unless its caller had
-// left before the server read it.
+// A server that is cut off learns of an earlier unkill only after the kill has arrived.
 func TestMitigation_FollowsAnEarlierUnkill(t *testing.T) {
 	t.Parallel()
-	for _, hasLeft := range []bool{false, true} {
+	withCutOffServer(t, func(t *testing.T, s *cutOffServer) {
+		s.apply(fsm.Kill{Scope: dev, Key: "pay"})
+		unkilledAt := time.Now()
+		s.wait(time.Second)
+		s.failWithoutLeader(s.kill(operations.Selection{Key: "pay"}))
+		s.node.now = unkilledAt
+		s.apply(fsm.Unkill{Scope: dev, Key: "pay"})
+		s.reconnect()
+		require.False(t, s.servesOn(dev, "pay", "user"))
+	})
+}
+
+// A server that was frozen may catch up before it reads the requests that have waited for it.
+func TestMitigation_IsLateIfItsCallerLeftDuringAFreeze(t *testing.T) {
+	t.Parallel()
+	for _, c := range []struct{ hasLeft, isUnkilledInFreeze, isKilled bool }{{true, true, false}, {false, true, true}, {true, false, true}} {
 		withCutOffServer(t, func(t *testing.T, s *cutOffServer) {
+			s.frozenAt = time.Now()
 			s.apply(fsm.Kill{Scope: dev, Key: "pay"})
-			unkilledAt := time.Now()
+			s.apply(fsm.Unkill{Scope: dev, Key: "pay"})
 			s.wait(time.Second)
+			if !c.isUnkilledInFreeze {
+				s.frozenAt = time.Now()
+			}
+			s.wait(time.Minute)
 			ctx, leave := context.WithCancel(t.Context())
 			defer leave()
-			if hasLeft {
-				leave()
+			if c.hasLeft {
+				time.AfterFunc(time.Millisecond, leave)
 			}
-			s.failWithoutLeader(func() error {
-				_, err := s.Items.Kill(ctx, s.request(s.admin), dev, operations.Selection{Key: "pay"}, "incident")
-				return err
-			})
-			s.node.now = unkilledAt
-			s.apply(fsm.Unkill{Scope: dev, Key: "pay"})
-			s.reconnect()
-			require.Equal(t, hasLeft, s.servesOn(dev, "pay", "user"))
+			_, _ = s.Items.Kill(ctx, s.request(s.admin), dev, operations.Selection{Key: "pay"}, "incident")
+			s.wait(time.Second)
+			require.Equal(t, c.isKilled, !s.servesOn(dev, "pay", "user"), "%+v", c)
 		})
 	}
 }
@@ -218,7 +247,7 @@ func TestMitigation_IsLoggedAndDroppedAfter30Seconds(t *testing.T) {
 		s.wait(19 * time.Second)
 		require.Empty(t, s.log.String())
 		s.wait(time.Second)
-		require.Regexp(t, `was not applied.*"flag.kill pay in dev".*no leader`, s.log.String())
+		require.Regexp(t, `gave up.*"flag.kill pay in dev".*no leader`, s.log.String())
 		s.reconnect()
 		require.True(t, s.servesOn(dev, "pay", "user"))
 	})

@@ -474,13 +474,7 @@ bench-middleware-node: $(NODE_BUILD) ## Measure the cost of counting requests in
 bench-middleware-python: $(PYTHON_TOOLS) ## Measure the cost of counting requests in Django, Flask and FastAPI
 	@PYTHONPATH=$(CURDIR)/sdk/python/src:$(CURDIR)/sdk/python/tests:$(CURDIR)/bench/python $(PYTHON_TOOLS)/bin/python -m middleware
 
-GROWTHBOOK_GIT ?= https://github.com/growthbook/growthbook-sdk-java
-GROWTHBOOK_JAVA = bin/growthbook-java-0.10.10
-$(GROWTHBOOK_JAVA):
-	git -c advice.detachedHead=false clone -q -b v$(@:bin/growthbook-java-%=%) $(GROWTHBOOK_GIT) $@
-	cd bench/java/growthbook && $(MVN) install || { rm -rf $(CURDIR)/$@; exit 1; }
-
-bench-java: build package-java $(GROWTHBOOK_JAVA) ## Time the Java SDK beside those of LaunchDarkly, Unleash and GrowthBook, in about a minute
+bench-java: build package-java ## Time the Java SDK beside those of LaunchDarkly, Unleash and GrowthBook, in about a minute
 	cd bench/java && $(MVN) -Dhoist.version=$$(../../tools/version.sh maven) package && HOIST_BINARY=$(abspath $(BIN)) java --enable-native-access=ALL-UNNAMED -Dslf4j.internal.verbosity=ERROR -cp 'target/classes:target/lib/*' com.github.hoistflags.bench.Main
 
 sizing: build ## Measure large installations and write their table in bench/README.md

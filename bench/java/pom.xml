@@ -11,6 +11,13 @@
     <maven.compiler.release>25</maven.compiler.release>
   </properties>
 
+  <repositories>
+    <repository>
+      <id>jitpack.io</id>
+      <url>https://jitpack.io</url>
+    </repository>
+  </repositories>
+
   <dependencies>
     <dependency>
       <groupId>io.github.hoistflags</groupId>
@@ -28,9 +35,9 @@
       <version>12.2.3</version>
     </dependency>
     <dependency>
-      <groupId>com.github.hoistflags</groupId>
-      <artifactId>bench-growthbook</artifactId>
-      <version>0.10.10</version>
+      <groupId>com.github.growthbook</groupId>
+      <artifactId>growthbook-sdk-java</artifactId>
+      <version>v0.10.10</version>
     </dependency>
     <dependency>
       <groupId>dev.openfeature</groupId>

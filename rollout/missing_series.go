@@ -167,7 +167,8 @@ func (f *seriesFinder) hasResult(ctx context.Context, query string) bool {
 	at.Query = query
 	reply := f.sources.query(ctx, f.args, &model.Metric{Prometheus: &at})
 	_, found := firstNumber(reply.Value)
-	if f.err = reply.err; !found && reply.Partial != "" {
+	f.err = reply.err
+	if !found && reply.Partial != "" {
 		f.err = fmt.Errorf("%s%s", reasons.PartialResponse, reply.Partial)
 	}
 	return found

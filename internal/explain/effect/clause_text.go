@@ -73,6 +73,20 @@ func clauseText(c evaluator.Clause, failing bool) string {
 	return "whose " + quote(c.Attribute) + " " + verb + " " + valuesText(c) + ifTrue(c.IgnoreCase, " (ignoring case)")
 }
 
+// blankText words a clause that matches exactly the users whose attribute is missing or the empty string. Importers write such a clause for
+// systems that do not evaluate a flag without a key. It returns "" for any other clause.
+func blankText(c evaluator.Clause) string {
+	if len(c.Clauses) == 0 {
+		return ""
+	}
+	attribute := c.Clauses[0].Attribute
+	isBlank := evaluator.Clause{Operator: evaluator.OpAny, Clauses: []evaluator.Clause{
+		{Attribute: attribute, Operator: evaluator.OpIn, Values: []evaluator.Value{evaluator.String("")}, Scalar: true},
+		{Attribute: attribute, Operator: evaluator.OpExists, Negate: true},
+	}}
+	return ifTrue(c.Equal(isBlank), "whose "+quote(attribute)+" is missing or empty")
+}
+
 // whileTurnedOffText states whether a clause on another flag's result holds while that flag is turned off. The evaluator then treats the
 // result as missing, whatever the off variant is.
 func whileTurnedOffText(holds bool) string {

@@ -70,6 +70,8 @@ func TestDescribe_WordsConditionOfNewRule(t *testing.T) {
 			"Users whose `plan is  (or is missing)` get `on` instead of `off`.",
 			withField(clauseJSON("plan", "in", ""), `"ifMissing":true`),
 		),
+		added("a blank attribute", "Users whose `plan` is missing or empty get `on` instead of `off`.",
+			`{"operator":"any","clauses":[`+withField(clauseJSON("plan", "in", `""`), `"scalar":true`)+","+negatedJSON(hasPlan)+"]}"),
 		added("an operator without wording", "Users whose `plan exists` get `on` instead of `off`.", hasPlan),
 		added("a segment", "Users in segment `beta` get `on` instead of `off`.", inBeta),
 		added("a segment and an attribute", "Users whose `plan` is `pro` and who are in segment `beta` get `on` instead of `off`.",

@@ -154,7 +154,7 @@ func (f filter) conditions() (parts []string) {
 		parts = append(parts, "whose "+quote(f.attribute)+" is "+quoteList(f.values, "or"))
 	}
 	for _, c := range f.clauses {
-		text := clauseText(c, false)
+		text := cmp.Or(clauseText(c, false), blankText(c))
 		if text == "" {
 			text = Condition(c, maxNamed)
 			text = choose(strings.HasPrefix(text, c.Attribute+" "), "whose ", "who match the condition ") + quote(text)

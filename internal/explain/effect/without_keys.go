@@ -15,6 +15,9 @@ func WithoutKeys(clauses []evaluator.Clause) []evaluator.Clause {
 	clauses = slices.Clone(clauses)
 	for i := range clauses {
 		c := &clauses[i]
+		if blankText(*c) != "" { // it names no key
+			continue
+		}
 		c.Clauses = WithoutKeys(c.Clauses)
 		if c.Attribute == targetingKey && len(c.Values) > 0 && !slices.Contains(operatorsWithoutKeys, c.Operator) {
 			c.Values = []evaluator.Value{evaluator.String(countOfKeys(len(c.Values)))}

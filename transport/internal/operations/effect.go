@@ -52,6 +52,8 @@ func receiptOptions(w *checkedWrite, receipt *hoistv1.Receipt) effect.Options {
 	switch {
 	case receipt.GetDryRun():
 		return effect.Options{}
+	case w.LacksHolds: // a timeline would begin with the same verdicts that have just taken too long, and cannot be interrupted there
+		return effect.Options{Deadline: time.Now()}
 	case w.IsUrgent:
 		return effect.Options{Limit: max(maxQuickFlags, int(receipt.GetItems())), Deadline: time.Now().Add(warnings.UrgentEffectWait)}
 	}

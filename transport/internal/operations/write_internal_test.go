@@ -37,6 +37,8 @@ func TestReceiptOptions_LimitWaitOfCommittedWrite(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		require.Zero(t, receiptOptions(&checkedWrite{Write: warnings.Write{IsUrgent: true}}, &hoistv1.Receipt{DryRun: true}))
 		require.Equal(t, 2*time.Second, time.Until(receiptOptions(&checkedWrite{}, &hoistv1.Receipt{}).Deadline))
+		lacksHolds := &checkedWrite{Write: warnings.Write{IsUrgent: true, LacksHolds: true}}
+		require.Zero(t, time.Until(receiptOptions(lacksHolds, &hoistv1.Receipt{}).Deadline), "no time is left for a timeline")
 		urgent := receiptOptions(&checkedWrite{Write: warnings.Write{IsUrgent: true}}, &hoistv1.Receipt{Items: 1})
 		require.Equal(t, 250*time.Millisecond, time.Until(urgent.Deadline))
 		require.Equal(t, 20, urgent.Limit)

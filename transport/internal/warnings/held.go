@@ -45,7 +45,7 @@ func (w *Write) PredictHolds(ctx context.Context) {
 		limit = UrgentEffectWait
 	}
 	after, isComplete := AfterHolds(ctx, w.After, model.Scope{Tenant: w.Target.Tenant, Environment: w.Target.Environment}, limit)
-	w.simulatedRevision, w.After, w.lacksHolds = w.After.Index(), after, !isComplete
+	w.simulatedRevision, w.After, w.LacksHolds = w.After.Index(), after, !isComplete
 }
 
 // liftedFlags returns the flags that some commands unkill or enable.
@@ -73,7 +73,7 @@ func (*Checker) heldWarnings(_ context.Context, w *Write) (warnings problem.List
 	if !w.changesOnlyItems && w.Launch == nil && len(w.schedules.lifted) == 0 {
 		return warnings
 	}
-	if w.lacksHolds {
+	if w.LacksHolds {
 		return problem.List{problem.New(problem.PartialData, "the plans of its flags are being checked, and none of them runs until then").
 			WithCommand("to see which are held", "hoist flag schedule list --status held")}
 	}

@@ -47,7 +47,7 @@ type Write struct {
 
 	// Set by PredictHolds.
 	simulatedRevision uint64 // of a dry run
-	lacksHolds        bool   // After lacks the verdicts on some possible stops
+	LacksHolds        bool   // After lacks the verdicts on some possible stops
 }
 
 // commandSummary is what only the checks need to know about a command.

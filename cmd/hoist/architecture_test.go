@@ -73,7 +73,7 @@ var restrictions = []restriction{
 	{
 		folder:  "internal/importer",
 		imports: []string{"evaluator", "fsm", "internal/format/charset", "internal/importer", "internal/manifest"},
-		modules: []string{strictJSONModule},
+		modules: []string{strictJSONModule, "go.yaml.in/yaml/v4"}, // it decodes the nodes that internal/manifest has parsed
 		pure:    true,
 	},
 	{folder: "internal/importer/cloudbees"}, // it reads and writes YAML files

@@ -101,6 +101,10 @@ func (m *monitoredRelease) RoundTrip(r *http.Request) (*http.Response, error) {
 		return nil, &net.OpError{Op: "dial", Err: syscall.ECONNREFUSED}
 	}
 	query := r.FormValue("query")
+	if strings.HasPrefix(query, "count(") { // a lookup of names, all of which exist
+		const found = `{"status":"success","data":{"resultType":"vector","result":[{"metric":{},"value":[1,"1"]}]}}`
+		return &http.Response{StatusCode: http.StatusOK, Body: io.NopCloser(strings.NewReader(found))}, nil
+	}
 	variant := strings.Split(query, "'")[1]
 	const series = `{"metric":{"variant":%q,"route":%q},"value":[1,"%g"]}`
 	body := fmt.Sprintf(series, variant, "/pay", m.ratio(variant))

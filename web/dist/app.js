@@ -1,1 +1,1 @@
-import"./chunk-W2OABLTJ.js";
+import"./chunk-5ESWVJF4.js";

@@ -42,6 +42,15 @@ async function startRollout(hoist, name = "chat") {
   return id;
 }
 
+test("the edit of a postponed request keeps its new time", async (t) => {
+  const hoist = await start(t, [flag("chat", dark)]);
+  const id = await planLaunch(hoist, {}, "2040-03-01T07:00:00Z", "Launch");
+  await hoist.call("ChangeService/Move", { id, move: "schedule", scheduledAt: "2040-03-01T09:00:00Z" });
+  const page = await open(t, hoist, "flag=chat");
+  await button(page, "Edit").first().click();
+  assert.equal(await page.getByLabel("Time of day").first().inputValue(), "10:00");
+});
+
 for (const [kind, end] of [["request"], ["window", "2040-03-01T24:00"]]) {
   test(`time zone: the edit of a ${kind} opens in the zone in which it was planned`, async (t) => {
     const hoist = await start(t, [flag("chat", dark)]);

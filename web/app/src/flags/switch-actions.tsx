@@ -14,7 +14,7 @@ import { actionLabel, riskOf } from "../shared/risk";
 import { namingFlags, WriteEffect } from "../parts/effect";
 import { useTimeline } from "./timeline";
 import { shownFlags } from "../shared/shown-objects";
-import { cacheFlag, flags, staleSeconds } from "../server/store";
+import { cacheFlag, flags, staleSeconds, sessionEnded } from "../server/store";
 import { dryRun, isProtected, reportWrite, write } from "../server/write";
 import { missingRole } from "../shared/permissions";
 import { ActionButton } from "../parts/act";
@@ -148,6 +148,8 @@ export function kill(env: string, keys: string[], done?: () => void): void {
       trackKill(env, killed.keys ?? keys, killed.receipt);
       if (killed.skipped) {
         toast.value = { harm: true, text: describeSkipped(killed.skipped) };
+      } else if (sessionEnded.value) {
+        toast.value = { text: `Killed in ${env}.` }; // the sign-in page hides the result
       }
       done?.();
     },

@@ -23,7 +23,8 @@ export const isEditable = (change: ChangeJson): boolean =>
 
 /** requestOf returns the request that an edit updates, or undefined if the edit is a new proposal. */
 export function requestOf(change: ChangeJson, whole: boolean): EditedRequest | undefined {
-  const { id = "", title = "", diffHash, timezone, scheduledAt, startAt = scheduledAt } = change;
+  const { id = "", title = "", diffHash, timezone } = change;
+  const startAt = change.scheduledAt ?? change.startAt; // a postponement changes only the former
   return allows(change, "edit")
     ? { id, title, diffHash, startAt, timezone, whole, needsApproval: Boolean(change.requiredApprovals) }
     : undefined;

@@ -176,7 +176,7 @@ export function editPolicy({ key = "", policy: opened = {} }: EnvironmentJson): 
   });
   openDialog({
     title: `Policy of ${key}`,
-    text: "The policy applies to future changes. Kill and Abort never need approval.",
+    text: "The policy also applies to open requests. Kill and Abort never need approval.",
     wide: true,
     more: () => <PolicyFields env={key} value={form.value} set={form.set} />,
     action: "Save",

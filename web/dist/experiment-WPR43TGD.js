@@ -1,1 +1,0 @@
-import{b as o,c as r}from"./chunk-XZWTGY36.js";import"./chunk-UNPFJOCN.js";import"./chunk-RTZLNXKD.js";import"./chunk-FLHQETMU.js";import"./chunk-3SG5SYKE.js";import"./chunk-LNWX6BZ7.js";import"./chunk-NVHBDLTB.js";import"./chunk-65XGPU4M.js";import"./chunk-W2OABLTJ.js";export{r as Experiment,o as State};

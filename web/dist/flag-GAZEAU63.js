@@ -1,1 +1,0 @@
-import{Fb as o}from"./chunk-65XGPU4M.js";import"./chunk-W2OABLTJ.js";export{o as Flag};

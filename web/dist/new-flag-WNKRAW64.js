@@ -1,1 +1,0 @@
-import{a as o,b as r,c as m,d as p,e as t}from"./chunk-P2XHLWRV.js";import"./chunk-65XGPU4M.js";import"./chunk-W2OABLTJ.js";export{o as createFlag,p as createTurnedOff,m as editNewFlag,t as newFlag,r as takenKeyError};

@@ -1,1 +1,0 @@
-import{a as o,b as r}from"./chunk-T4OCPX4W.js";import"./chunk-ZRYSONRQ.js";import"./chunk-3SG5SYKE.js";import"./chunk-XEUA5IJA.js";import"./chunk-J6DWMSB2.js";import"./chunk-LNWX6BZ7.js";import"./chunk-NVHBDLTB.js";import"./chunk-65XGPU4M.js";import"./chunk-W2OABLTJ.js";export{r as ReviewActions,o as confirmCancel};

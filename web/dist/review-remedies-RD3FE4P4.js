@@ -1,1 +1,0 @@
-import{a as o,b as r,c as m}from"./chunk-XEUA5IJA.js";import"./chunk-J6DWMSB2.js";import"./chunk-LNWX6BZ7.js";import"./chunk-NVHBDLTB.js";import"./chunk-65XGPU4M.js";import"./chunk-W2OABLTJ.js";export{o as editActions,r as editAlternative,m as unblockActions};

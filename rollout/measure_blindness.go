@@ -19,7 +19,7 @@ const (
 	mutedPages     requesthealth.Reason = "muted pages"
 	saturatedPages requesthealth.Reason = "saturated pages"
 	saturatedRate  requesthealth.Reason = "saturated"
-	missingSeries requesthealth.Reason = "missing series"
+	missingSeries  requesthealth.Reason = "missing series"
 )
 
 const (

@@ -50,7 +50,7 @@ func pathDefects() []defect {
 			},
 			test: suite + "chain/grpc/plain"},
 		{name: "follow-rejects-new-field", symptom: "a server rejects the JSON follow request of a newer SDK", folder: "transport",
-			edits: []sourceEdit{{"DiscardUnknown: true}.Unmarshal(data, m)\n}", "DiscardUnknown: !PLANTED}.Unmarshal(data, m)\n}"}},
+			edits: []sourceEdit{{"true}.Unmarshal(data, m)\n\trequest,", "!PLANTED}.Unmarshal(data, m)\n\trequest,"}},
 			test:  "TestFollow_IgnoresUnknownJSONFields"},
 	}
 }

@@ -131,7 +131,7 @@ func Warnings(p *model.Plan) (out []string) {
 						m.Name, m.InitialDelay+m.Interval, shortest))
 			}
 			if m := &b.Metrics[i]; m.Requests != nil && m.Count > 0 {
-				out = append(out, fmt.Sprintf("metric %s has a count, so its check can end before a step's wait does; remove count", m.Name))
+				out = append(out, fmt.Sprintf("metric %s has a count, so its check can end before a wait does; remove count", m.Name))
 			}
 		}
 	}

@@ -41,7 +41,7 @@ func withHoistRows(binary string, measure func([]row) error) (err error) {
 	if err != nil {
 		return err
 	}
-	defer flags.Close()
+	defer func() { _ = flags.Close() }() // its last report is not measured
 	handler := flags.Middleware(http.HandlerFunc(func(_ http.ResponseWriter, r *http.Request) {
 		err = measure(hoistRows(r.Context(), flags))
 	}))

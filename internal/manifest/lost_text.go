@@ -48,14 +48,8 @@ func (c *jsonConverter) checkClauseNumbers(clause *yaml.Node, at pointer) {
 		if why := roundedVersionMessage(clause, value); why != "" {
 			c.reject(value, path, "yaml.number", "%s", why)
 		} else if stored, ok := storedNumber(value); ok && mayCompareText && stored != value.Value {
-			c.warn(
-				value,
-				path,
-				"yaml.number",
-				"%s is read as the number %s; put it in quotes if it is text, or write %[2]s",
-				value.Value,
-				stored,
-			)
+			const format = "%s is read as the number %s; put it in quotes if it is text, or write %[2]s"
+			c.warn(value, path, "yaml.number", format, value.Value, stored)
 		}
 	}
 }

@@ -67,12 +67,8 @@ func (checker *Checker) findUses(ctx context.Context, env *fsm.Environment, remo
 
 // FlagsInUse is [Checker.UsesByFlag] without the archived flags, whose removal changes no result.
 func (checker *Checker) FlagsInUse(ctx context.Context, env *fsm.Environment, action string, keys []string) map[string]string {
-	return checker.UsesByFlag(
-		ctx,
-		env,
-		action,
-		slices.DeleteFunc(slices.Clone(keys), func(key string) bool { return isArchived(env, key) }),
-	)
+	served := slices.DeleteFunc(slices.Clone(keys), func(key string) bool { return isArchived(env, key) })
+	return checker.UsesByFlag(ctx, env, action, served)
 }
 
 func isArchived(env *fsm.Environment, key string) bool {

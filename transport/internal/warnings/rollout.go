@@ -34,7 +34,8 @@ func OfLateRollbacks(env *fsm.Environment, p *model.Plan) (warnings []string) {
 		earliest += model.Duration(m.FailureLimit) * m.Interval
 		if earliest >= hold && m.FailureLimit >= 0 && !p.DryRun(m.Name) {
 			warnings = append(warnings, fmt.Sprintf(
-				"metric %s needs at least %s to roll back a bad candidate, but the first step waits %s: %s", m.Name, earliest, hold, remedy))
+				"metric %s needs at least %s to roll back a bad candidate, but the first step waits %s: %s",
+				m.Name, earliest, hold, remedy))
 		}
 	}
 	return warnings

@@ -168,6 +168,20 @@ func TestRecipes_DecideRollouts_Long(t *testing.T) {
 	}
 }
 
+func TestRecipes_HealthEndpointDecidesRollout_Long(t *testing.T) {
+	for status, want := range map[int]model.Phase{http.StatusOK: model.PhaseCompleted, http.StatusServiceUnavailable: model.PhaseRolledBack} {
+		service := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+			w.Header().Set("Content-Type", "application/json")
+			w.WriteHeader(status)
+			fmt.Fprintf(w, `{"status":%q}`, map[bool]string{true: "UP", false: "DOWN"}[status == http.StatusOK])
+		}))
+		defer service.Close()
+		plan, err := planWithMetrics(strings.ReplaceAll(manualYAMLBlocks(t, "Health endpoints")[0], "http://shop:8080", service.URL))
+		require.NoError(t, err)
+		require.Equal(t, want, runRollout(t, Open(http.DefaultTransport), plan).Phase)
+	}
+}
+
 func TestRecipes_PartialResponseDoesNotPass_Long(t *testing.T) {
 	for name, reply := range map[string]string{
 		"Datadog":   `{"data":{"attributes":{"columns":[{"name":"bad","values":[]},{"name":"total","values":[100]}]}},"errors":"query timed out"}`,

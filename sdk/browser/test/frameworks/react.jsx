@@ -1,4 +1,5 @@
 // The feature renders, is clicked, and navigates to a route with a loader and a boundary of its own. The router mounts late.
+/* global WITH_SENTRY -- the build defines it */
 import { OpenFeature } from "@openfeature/web-sdk";
 import { useBooleanFlagValue } from "@openfeature/react-sdk";
 import * as Sentry from "@sentry/react";

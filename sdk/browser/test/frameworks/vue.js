@@ -1,4 +1,5 @@
 // The feature renders, is clicked, and navigates to a lazy route.
+/* global WITH_SENTRY -- the build defines it */
 import * as Sentry from "@sentry/vue";
 import { createApp, h, onMounted } from "vue";
 import { createMemoryHistory, createRouter, RouterLink, RouterView } from "vue-router";

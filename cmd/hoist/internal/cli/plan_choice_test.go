@@ -227,7 +227,7 @@ func TestEnableResume_ContinuesARollout(t *testing.T) {
 	outputOfLines(t, "flag create cart --default off --enabled", "rollout start cart --no-analysis --hold 24h", "flag disable cart")
 	require.Contains(t, outputOf(t, "flag schedule list --status held"), "rollout of on")
 	outputOf(t, "flag enable cart --resume")
-	require.Contains(t, liveRolloutOf(t, "cart"), "holding")
+	waitForOutput(t, `(?m)^cart-.*holding`, "rollout", "list") // the controller begins the step after the write
 }
 
 func TestResume_OpensOneRequestForSeveralPlans(t *testing.T) {

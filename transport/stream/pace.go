@@ -3,6 +3,8 @@ package stream
 import (
 	"sync"
 	"time"
+
+	"github.com/hoistflags/hoist/transport/internal/reconnect"
 )
 
 const (
@@ -37,4 +39,20 @@ func (p *returnPacer) pollWindow(age time.Duration) time.Duration {
 		return pollWithin
 	}
 	return max(p.nextWindow(maxStalePollWithin), pollWithin)
+}
+
+// isCrowded reports whether more subscribers have returned than the pace allows in a second.
+func (p *returnPacer) isCrowded() bool {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	return time.Until(p.nextFree) > time.Second
+}
+
+// dismissNext reports whether one more subscriber may be told that its stream is late. If all looked for another server at once, their
+// attempts would time out and be repeated. If many come back, there is probably no better server, and the others follow slowly.
+func (h *Hub) dismissNext() bool {
+	if h.searches.isCrowded() {
+		return h.dismissals.AllowAt(int(time.Second / returnGap))
+	}
+	return h.dismissals.AllowAt(reconnect.MovesPerSecond)
 }

@@ -16,7 +16,7 @@ const recheckAfter = 2 * time.Second
 
 // The paces of evictions; see Evictor.ForStream.
 const (
-	movesPerSecond   = 2000 // one server accepts this many new streams
+	MovesPerSecond   = 2000 // one server accepts this many new streams
 	returnsPerSecond = 100
 )
 
@@ -41,15 +41,15 @@ func (e *Evictor) ForStream() (shouldEvict func() bool) {
 			sawCurrent = true
 			return false
 		case sawCurrent:
-			return e.moves.allow(movesPerSecond)
+			return e.moves.AllowAt(MovesPerSecond)
 		}
-		return time.Since(openedAt) >= recheckAfter && e.returns.allow(returnsPerSecond)
+		return time.Since(openedAt) >= recheckAfter && e.returns.AllowAt(returnsPerSecond)
 	}
 }
 
 // ShouldClose reports whether the connection of a stream that ends by itself must close. A true result counts towards the slow pace.
 func (e *Evictor) ShouldClose() bool {
-	return e.Age() > StaleAfter && e.returns.allow(returnsPerSecond)
+	return e.Age() > StaleAfter && e.returns.AllowAt(returnsPerSecond)
 }
 
 // NextCheck returns when to check a stream that has no heartbeat of its own.

@@ -48,9 +48,10 @@ type Pacer struct {
 }
 
 // Allow reports whether another connection may be closed now.
-func (p *Pacer) Allow() bool { return p.allow(closesPerSecond) }
+func (p *Pacer) Allow() bool { return p.AllowAt(closesPerSecond) }
 
-func (p *Pacer) allow(perSecond int) bool {
+// AllowAt is Allow for another rate.
+func (p *Pacer) AllowAt(perSecond int) bool {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	now := time.Now()

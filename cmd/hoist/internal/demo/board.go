@@ -89,6 +89,9 @@ func (b *board) run(ctx context.Context) {
 //	14:02:11  evaluations 12000 failed 0 writes 96  | node-1 leader rev 310 667/s 3 ms  | node-2 …
 func (b *board) draw(ctx context.Context) {
 	rows := b.rows(ctx)
+	if ctx.Err() != nil {
+		return // the queries were cancelled, so the rows would show running servers as down
+	}
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	total, failures := b.r.traffic.done.Load(), b.r.traffic.failed.Load()
@@ -106,7 +109,7 @@ func (b *board) draw(ctx context.Context) {
 		fmt.Fprintf(&frame, "\x1b[%dA\x1b[J", b.frameLines) // move up to the start of the previous frame and clear it
 	}
 	frame.WriteString("\x1b[?7l") // disable line wrapping, which would invalidate the line count
-	output.Table(&frame, []string{"SERVER", "ROLE", "REVISION", "EVALS/S", "SEEN AFTER", "URL"}, rows)
+	output.Table(&frame, []string{"SERVER", "ROLE", "REVISION", "EVALS/S", "PROPAGATION", "URL"}, rows)
 	fmt.Fprintf(&frame, "\nevaluations %d, failed %d; writes acknowledged %d", total, failures, writes)
 	if b.r.chaos {
 		fmt.Fprintf(&frame, "; leader killed %d times", b.kills())

@@ -139,7 +139,7 @@ func parseTokenKind(name string) (short string, known bool) {
 func kindAndRole(t *hoistv1.Token) string {
 	text := model.TokenKind(t.GetKind()).DisplayName()
 	if t.GetRole() != "" {
-		text += ", " + t.GetRole()
+		text += ", role " + t.GetRole()
 	}
 	if t.GetReviewed() {
 		text += ", reviewed"

@@ -200,7 +200,7 @@ func restoreFlag(
 	if err := showRestoreDiff(a, current, withScheduledEnds(target, versions), "flag"); err != nil {
 		return err
 	}
-	pastTense := fmt.Sprintf("restored as of revision %d", target.GetRevision())
+	pastTense := fmt.Sprintf("restored (from revision %d)", target.GetRevision())
 	before, _ := evaluator.DecodeFlag(current.GetRecord()) // nil if the flag is deleted
 	after, _ := evaluator.DecodeFlag(target.GetRecord())
 	disables := before != nil && after != nil && before.Enabled && !after.Enabled

@@ -149,7 +149,7 @@ func planSettingDetails(p *model.Plan) []*hoistv1.ChangedDetail {
 		addSetting("a failed metric pauses it and does not roll it back (onFailure)")
 	}
 	if p.EarlyPromote {
-		addSetting("holds can end early (earlyPromote)")
+		addSetting("waits can end early (earlyPromote)")
 	}
 	if p.RollbackWindow != nil {
 		addSetting("it completes at once if the variant completed here recently (rollbackWindow)")

@@ -122,7 +122,7 @@ type TemplateStart struct {
 	Args map[string]string `json:"args,omitempty"`
 	// For the built-in plan: its percentages, of which the last is 100. Default: 10, 25, 50 and 100.
 	Steps []model.Percent `json:"steps,omitempty"`
-	// For the built-in plan: how long each percentage is held. Default: 5m.
+	// For the built-in plan: how long the rollout waits at each percentage. Default: 5m.
 	Hold *model.Duration `json:"hold,omitzero"`
 	// For the built-in plan: advance by time alone, without metrics.
 	NoAnalysis bool `json:"noAnalysis,omitzero"`

@@ -88,7 +88,7 @@ func TestRolloutPlanDetails_ShowSettingsThatWeakenGuards(t *testing.T) {
 		require.NotContains(t, plain, phrase)
 	}
 	shortened := text(planSettingDetails(&model.Plan{EarlyPromote: true, RollbackWindow: &model.RollbackWindow{}}))
-	for _, phrase := range []string{"holds can end early", "it completes at once"} {
+	for _, phrase := range []string{"waits can end early", "it completes at once"} {
 		require.Contains(t, shortened, phrase)
 		require.NotContains(t, plain, phrase)
 	}

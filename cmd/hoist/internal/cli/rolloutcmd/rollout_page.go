@@ -136,7 +136,9 @@ func stepText(s *hoistv1.RolloutStep) string {
 	case changesAudience(s):
 		return ""
 	case s.GetHoldSeconds() > 0:
-		return "hold " + sentence.FormatDuration(holdDuration(s))
+		return "wait " + sentence.FormatDuration(holdDuration(s))
+	case s.GetKind() == "hold":
+		return "wait until promoted"
 	case s.GetKind() == "approval":
 		return output.Count(int(s.GetApprovals()), "approval")
 	}

@@ -48,8 +48,11 @@ func (f *future) describeFlag(key string) flagEffect {
 		n.rows[0].Sentence = "New flag" + ifTrue(now.disabled, ", disabled") + ": " + lowerFirst(n.rows[0].Sentence)
 	}
 	if n.pending != nil {
-		n.addPlanned(f.timelineOf(n.pending, nil))
-		n.addContingencies()
+		planned := f.timelineOf(n.pending, nil)
+		n.addPlanned(planned)
+		if !planned.onlyDescriptionsDiffer(n.pending) {
+			n.addContingencies()
+		}
 	}
 	if len(n.rows) > maxRows {
 		n.rows, n.gaps = append(n.rows[:maxRows-1], n.rows[len(n.rows)-1]), appendOnce(n.gaps, partialRows)

@@ -9,6 +9,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/hoistflags/hoist/fsm"
+	"github.com/hoistflags/hoist/internal/explain/effect"
 	"github.com/hoistflags/hoist/internal/leader/coverage"
 	"github.com/hoistflags/hoist/internal/testsupport/proptest"
 )
@@ -32,6 +33,35 @@ func TestRows_ShareTheStepsOfARamp(t *testing.T) {
 	separate := testing.AllocsPerRun(1, func() { n.scheduledRows(n.store.State()) })
 	shared := testing.AllocsPerRun(1, func() { n.scheduledRows(n.store.State().SharingForks()) })
 	require.Less(t, shared, 0.7*separate)
+}
+
+func TestEffect_OfADescriptionUnderARamp(t *testing.T) {
+	const steps = 8
+	rampAt := func(percent int, description string) fsm.Command {
+		put := flag("ramp", true, fmt.Sprint(percent))
+		put.Flag.Description = description
+		return put
+	}
+	// effectOfEdit changes the description from "old" to "new", under a ramp whose last step has a description too.
+	effectOfEdit := func(t *testing.T, ofLastStep string) *effect.Effect {
+		n := newNode(t)
+		n.write(rampAt(1, "old"))
+		for i := range steps - 1 {
+			n.approved(friday.Add(time.Duration(i)*time.Hour), rampAt(2+i, "old"))
+		}
+		n.approved(monday, rampAt(100, ofLastStep))
+		n.write(rampAt(1, "new"))
+		return effect.Describe(n.store.State(), n.env().EffectAt(n.store.State().Index()), effect.Options{Now: today})
+	}
+	t.Run("no step edits the description", func(t *testing.T) {
+		require.Equal(t, effect.None, effectOfEdit(t, "old").Summary)
+	})
+	t.Run("the last step conflicts", func(t *testing.T) {
+		require.Len(t, effectOfEdit(t, "other").StoppedRequests, 1)
+	})
+	t.Run("the last step makes the same edit, so the planned timeline proves nothing", func(t *testing.T) {
+		require.False(t, effectOfEdit(t, "new").Complete)
+	})
 }
 
 func TestRows_AreTheSameWithSharedForks(t *testing.T) {

@@ -125,7 +125,7 @@ const staleAfter = 5 * time.Second
 //
 // It is called after a commit, which proves that the leader and a majority work. Polls that contradict this are outdated, and are ignored.
 func (n *Node) FailingServers() map[string]string {
-	s := Status{Members: n.membership.members()}
+	s := Status{Members: n.membership.configuredMembers(time.Now())}
 	voters, _ := s.countVoters()
 	faults := map[string]string{} // by ID
 	s.Members = slices.DeleteFunc(s.Members, func(m Member) bool {
@@ -148,10 +148,9 @@ func (n *Node) FailingServers() map[string]string {
 	return failing
 }
 
-// describeFault returns why a member may be missing writes, or "".
+// describeFault returns why a member of the Raft configuration may be missing writes, or "".
 func (n *Node) describeFault(m Member) string {
 	switch report := n.peers.reports.get(m.ID); {
-	case m.Role == roleGossip:
 	case m.Health == healthSuspect && m.ID == n.id():
 		return "cannot be reached by the other servers"
 	case m.Health != healthAlive && !report.current() && !n.peers.hasReturned(m.ID):
@@ -226,10 +225,23 @@ func (ms *membership) localRole(role string) string {
 // members lists the servers of the configuration, then those that only gossip knows.
 func (ms *membership) members() []Member {
 	now := time.Now()
-	leader := ms.node.reachableLeader()
-	var list []Member
-	known := map[string]bool{}
-	for _, s := range ms.node.servers() {
+	list := ms.configuredMembers(now)
+	if ms.node.network == nil {
+		return list
+	}
+	for _, g := range ms.node.gossip.all() {
+		if g.alive && !slices.ContainsFunc(list, func(m Member) bool { return m.ID == g.id }) {
+			list = append(list, ms.fillMember(Member{ID: g.id, Role: roleGossip, PeerAddr: g.Peer, Health: healthUnknown}, now))
+		}
+	}
+	return list
+}
+
+// configuredMembers returns the servers of the Raft configuration.
+func (ms *membership) configuredMembers(now time.Time) []Member {
+	leader, servers := ms.node.reachableLeader(), ms.node.servers()
+	list := make([]Member, 0, len(servers))
+	for _, s := range servers {
 		m := Member{ID: string(s.ID), Role: roleVoter, PeerAddr: string(s.Address), Health: healthUnknown}
 		switch {
 		case s.Suffrage != raft.Voter:
@@ -237,16 +249,7 @@ func (ms *membership) members() []Member {
 		case m.ID == leader:
 			m.Role = roleLeader
 		}
-		known[m.ID] = true
 		list = append(list, ms.fillMember(m, now))
-	}
-	if ms.node.network == nil {
-		return list
-	}
-	for _, g := range ms.node.gossip.all() {
-		if !known[g.id] && g.alive {
-			list = append(list, ms.fillMember(Member{ID: g.id, Role: roleGossip, PeerAddr: g.Peer, Health: healthUnknown}, now))
-		}
 	}
 	return list
 }

@@ -18,7 +18,7 @@ func EncodeSchedule(environment string, x model.Override) *hoistv1.Schedule {
 		Id: s.PublicID(), Name: s.Name, Environment: environment, Flag: s.Flag, Rule: s.Rule,
 		Action: string(s.Action), Start: parseInstant(s.Start),
 		End: parseInstant(s.End), Cron: s.Cron, Timezone: s.Zone, Land: s.Permanent, Metadata: s.Metadata,
-		Status: x.ScheduleStatus(), Next: parseInstant(x.Next()),
+		Status: ScheduleStatus(x), Next: parseInstant(x.Next()),
 		CreatedBy: EncodeActor(x.By), Revision: x.Revision, TargetPercentage: float64(s.Weight) / 1000,
 	}
 	switch {
@@ -40,9 +40,6 @@ func EncodeSchedule(environment string, x model.Override) *hoistv1.Schedule {
 		}
 	}
 	m.Hold = EncodeHold(fsm.ScheduleHold(x))
-	if m.GetHold() != nil {
-		m.Status = string(model.ScheduleHeld)
-	}
 	for _, run := range x.Progress.Runs {
 		m.Runs = append(m.Runs, &hoistv1.ScheduleRun{
 			Due:      parseInstant(run.At),
@@ -70,4 +67,12 @@ func parseInstant(text string) *timestamppb.Timestamp {
 		return nil
 	}
 	return timestamppb.New(at)
+}
+
+// ScheduleStatus returns the status that the API reports for a schedule.
+func ScheduleStatus(x model.Override) string {
+	if fsm.ScheduleHold(x).AwaitsResume() {
+		return string(model.ScheduleHeld)
+	}
+	return x.ScheduleStatus()
 }

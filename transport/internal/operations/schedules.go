@@ -209,7 +209,7 @@ func ListSchedules(env *fsm.Environment, flag, status string, page Page) (out []
 		return nil, "", err
 	}
 	found := slices.DeleteFunc(listedSchedules(env, flag), func(x model.Override) bool {
-		return status != "" && !strings.EqualFold(wire.EncodeSchedule(env.Key(), x).GetStatus(), status)
+		return status != "" && !strings.EqualFold(wire.ScheduleStatus(x), status)
 	})
 	found, next, err = PageOf(found, page, func(x model.Override) ListKey { return ListKey{ID: x.Schedule.PublicID()} })
 	for _, x := range found {

@@ -2,6 +2,7 @@ package restore
 
 import (
 	"bytes"
+	"reflect"
 	"slices"
 	"strings"
 
@@ -70,12 +71,19 @@ func (f cutFinder) isEdited(it item) bool {
 	case !exists || is.Created != was.Created: // it was deleted, even if another item has its key now
 		return false
 	case bytes.Equal(was.Record, is.Record):
-		return it.kind == model.ObjectFlag && len(f.restored.Overrides(it.key))+len(f.current.Overrides(it.key)) > 0
+		return it.kind == model.ObjectFlag && f.hasOtherOverrides(it.key)
 	case it.kind == model.ObjectFlag && is.Flag().Archived:
 		return false
 	}
 	// After the restore of an older backup, the current version is the earlier of the two, and so has undone nothing.
 	return is.UpdatedAt >= was.UpdatedAt || f.isAmended(it)
+}
+
+// hasOtherOverrides reports whether the overrides of a flag have changed since. Most schedules only wait, and comparing users is slow.
+func (f cutFinder) hasOtherOverrides(key string) bool {
+	return !slices.EqualFunc(f.restored.Overrides(key), f.current.Overrides(key), func(was, is model.Override) bool {
+		return reflect.DeepEqual(was, is)
+	})
 }
 
 // isAmended reports whether a restore or a recovery has written the restored version of an item. Its time then says nothing.

@@ -15,6 +15,7 @@ import (
 
 	"go.yaml.in/yaml/v4"
 
+	"github.com/hoistflags/hoist/cmd/hoist/internal/flagfiles"
 	"github.com/hoistflags/hoist/evaluator"
 	"github.com/hoistflags/hoist/fsm"
 	"github.com/hoistflags/hoist/fsm/definitions/merge"
@@ -22,9 +23,15 @@ import (
 	"github.com/hoistflags/hoist/internal/manifest"
 )
 
-// Files returns the files that must change for sources to define exactly target, with their new data. Items that no source defines go into
-// the file called defaultName, which need not exist. contents has what each source defines, without errors.
-func Files(sources []manifest.Source, contents []fsm.Content, target fsm.Content, defaultName string) ([]manifest.Source, error) {
+// Update is the result of [Files].
+type Update struct {
+	Changed []manifest.Source // the files that must change, with their new data
+	Loaded  *flagfiles.Loaded // all files afterwards, whose findings the caller must check; nil if no file changes
+}
+
+// Files returns the update after which sources define exactly target. Items that no source defines go into the file called defaultName,
+// which need not exist. contents has what each source defines, without errors.
+func Files(sources []manifest.Source, contents []fsm.Content, target fsm.Content, defaultName string) (Update, error) {
 	wanted := map[string]item{}
 	for _, it := range itemsOf(target) {
 		wanted[it.name] = it
@@ -39,31 +46,47 @@ func Files(sources []manifest.Source, contents []fsm.Content, target fsm.Content
 	if len(added) > 0 && !slices.ContainsFunc(sources, func(s manifest.Source) bool { return s.Name == defaultName }) {
 		sources, defined = append(slices.Clone(sources), manifest.Source{Name: defaultName, Data: []byte("{}")}), append(defined, nil)
 	}
-	var changed []manifest.Source
+	var changed, unchanged []manifest.Source
+	var expected [][]item // of each changed file
 	for i, source := range sources {
 		var additions []item
 		if source.Name == defaultName {
 			additions = slices.SortedFunc(maps.Values(added), func(a, b item) int { return cmp.Compare(a.name, b.name) })
 		}
 		if len(additions) == 0 && !slices.ContainsFunc(defined[i], func(it item) bool { return !it.matches(wanted[it.name]) }) {
+			unchanged = append(unchanged, source)
 			continue
 		}
-		data, err := editFile(source, defined[i], additions, wanted)
+		data, items, err := editFile(source, defined[i], additions, wanted)
 		if err != nil {
-			return nil, fmt.Errorf("%s: %w", source.Name, err)
+			return Update{}, fmt.Errorf("%s: %w", source.Name, err)
 		}
-		changed = append(changed, manifest.Source{Name: source.Name, Data: data})
+		changed, expected = append(changed, manifest.Source{Name: source.Name, Data: data}), append(expected, items)
 	}
-	return changed, nil
+	return loadUpdate(changed, unchanged, expected)
 }
 
-// editFile updates or removes the items that a file defines, appends the additions, and checks the result.
-func editFile(source manifest.Source, defined, additions []item, wanted map[string]item) ([]byte, error) {
+// loadUpdate parses all files, and checks that each changed file defines exactly its expected items.
+func loadUpdate(changed, unchanged []manifest.Source, expected [][]item) (Update, error) {
+	if len(changed) == 0 {
+		return Update{}, nil
+	}
+	loaded := flagfiles.ParseSources(slices.Concat(unchanged, changed)...)
+	for i, content := range loaded.BySource[len(unchanged):] {
+		if err := verify(content, expected[i]); err != nil {
+			return Update{}, fmt.Errorf("%s: %w", changed[i].Name, err)
+		}
+	}
+	return Update{Changed: changed, Loaded: loaded}, nil
+}
+
+// editFile updates or removes the items that a file defines, and appends the additions. expected is what the new data must define.
+func editFile(source manifest.Source, defined, additions []item, wanted map[string]item) (data []byte, expected []item, err error) {
 	f, err := parseFile(source)
 	if err != nil {
-		return nil, err
+		return nil, nil, err
 	}
-	expected := slices.Clone(additions)
+	expected = slices.Clone(additions)
 	for _, it := range defined {
 		written := f.next(it.list)
 		want, exists := wanted[it.name]
@@ -76,11 +99,11 @@ func editFile(source manifest.Source, defined, additions []item, wanted map[stri
 		}
 		before, err := it.export()
 		if err != nil {
-			return nil, err
+			return nil, nil, err
 		}
 		after, err := want.asUpdateOf(it).inOrderOf(it).export()
 		if err != nil {
-			return nil, err
+			return nil, nil, err
 		}
 		mergeItem := func(n *yaml.Node) {
 			hadPlainVariants, hadLongSplit := it.list == "flags" && hasOnlyShortResults(n), slices.ContainsFunc(resultsOf(n), isLongSplit)
@@ -93,27 +116,23 @@ func editFile(source manifest.Source, defined, additions []item, wanted map[stri
 			}
 		}
 		if err := f.update(written, mergeItem); err != nil {
-			return nil, err
+			return nil, nil, err
 		}
 	}
 	for _, it := range additions {
 		n, err := it.asUpdateOf(item{}).export()
 		if err != nil {
-			return nil, err
+			return nil, nil, err
 		}
 		manifest.ShortenSplits(n)
 		f.add(it.list, n)
 	}
-	data, err := f.encode()
-	if err != nil {
-		return nil, err
-	}
-	return data, verify(manifest.Source{Name: source.Name, Data: data}, expected)
+	data, err = f.encode()
+	return data, expected, err
 }
 
-// verify returns an error unless the source defines exactly the expected items.
-func verify(source manifest.Source, expected []item) error {
-	content, findings := manifest.Parse(source)
+// verify returns an error unless the content has exactly the expected items.
+func verify(content fsm.Content, expected []item) error {
 	got := map[string]item{}
 	for _, it := range itemsOf(content) {
 		got[it.name] = it
@@ -123,7 +142,7 @@ func verify(source manifest.Source, expected []item) error {
 			return fmt.Errorf("cannot update %s as it is written, for example because a merge key supplies a field that must go", want.name)
 		}
 	}
-	if findings.Failed() || len(got) != len(expected) {
+	if len(got) != len(expected) {
 		return errLayout
 	}
 	return nil

@@ -1,6 +1,7 @@
 package rewrite
 
 import (
+	"fmt"
 	"strings"
 	"testing"
 
@@ -72,11 +73,14 @@ func stored(t *testing.T, texts ...string) (content fsm.Content) {
 func rewriteFile(name, text string, target fsm.Content) (string, error) {
 	sources := []manifest.Source{{Name: name, Data: []byte(text)}}
 	_, contents, _ := manifest.ParseEach(sources...)
-	changed, err := Files(sources, contents, target, name)
-	if len(changed) == 0 {
+	update, err := Files(sources, contents, target, name)
+	if len(update.Changed) == 0 {
 		return "", err
 	}
-	return string(changed[0].Data), err
+	if update.Loaded.Findings.Failed() {
+		return "", fmt.Errorf("the updated file is invalid: %v", update.Loaded.Findings)
+	}
+	return string(update.Changed[0].Data), err
 }
 
 func between(from, to string) string {
@@ -188,9 +192,9 @@ func TestFiles_AddsNewItemsToDefaultFile(t *testing.T) {
 	const text = "segments: [{key: a}]"
 	sources := []manifest.Source{{Name: "team.yaml", Data: []byte(text)}}
 	_, contents, _ := manifest.ParseEach(sources...)
-	changed, err := Files(sources, contents, stored(t, "segments: [{key: a}, {key: b}]"), "flags.yaml")
+	update, err := Files(sources, contents, stored(t, "segments: [{key: a}, {key: b}]"), "flags.yaml")
 	require.NoError(t, err)
-	require.Equal(t, []manifest.Source{{Name: "flags.yaml", Data: []byte("segments:\n  - key: b\n")}}, changed)
+	require.Equal(t, []manifest.Source{{Name: "flags.yaml", Data: []byte("segments:\n  - key: b\n")}}, update.Changed)
 }
 
 // Like TestFiles_ChangesOnlyWhatDiffers, for layouts that the YAML encoder would not reproduce.

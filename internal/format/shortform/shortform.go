@@ -51,7 +51,7 @@ func (m SourceMap) Resolve(pointer string) string {
 
 // DecodeFlag is evaluator.DecodeFlag for a JSON definition in either form. Errors are evaluator.Problems.
 func DecodeFlag(definition []byte) (*evaluator.Flag, SourceMap, error) {
-	if flag, err := evaluator.DecodeFlag(definition); err == nil && (len(flag.Variants) > 0 || flag.Kind == evaluator.KindConfig) {
+	if flag, ok := decodeLongForm(definition); ok {
 		schemabounds.Clamp(flag)
 		return flag, nil, nil
 	}
@@ -64,6 +64,15 @@ func DecodeFlag(definition []byte) (*evaluator.Flag, SourceMap, error) {
 		schemabounds.Clamp(flag)
 	}
 	return flag, sources, err
+}
+
+// decodeLongForm decodes a valid definition that needs no expansion. It may miss one, because [Expand] leaves the long form unchanged.
+func decodeLongForm(definition []byte) (*evaluator.Flag, bool) {
+	if !bytes.Contains(definition, []byte(`"variants"`)) && !bytes.Contains(definition, []byte(`"kind"`)) {
+		return nil, false // most flags in files are booleans without variants, and decoding them in vain is slow
+	}
+	flag, err := evaluator.DecodeFlag(definition)
+	return flag, err == nil && (len(flag.Variants) > 0 || flag.Kind == evaluator.KindConfig)
 }
 
 // Expand returns the long form of a JSON flag definition. Errors are evaluator.Problems that point into the definition.
@@ -114,7 +123,7 @@ func (e *expander) expandVariants(flag object) {
 	if flag["variants"] == nil && valueType == evaluator.TypeBoolean && kind != evaluator.KindConfig {
 		flag["variants"] = jsontext.Value(`[{"key":"on","value":true},{"key":"off","value":false}]`)
 		if flag["off"] == nil {
-			flag["off"] = encode("off")
+			flag["off"] = jsontext.Value(`"off"`)
 		}
 		e.sources["/variants"] = ""
 		return
@@ -159,7 +168,7 @@ func (e *expander) expandServe(pointer string, value jsontext.Value) jsontext.Va
 	switch value.Kind() {
 	case '"':
 		e.sources[pointer+"/variant"] = pointer
-		return encode(object{"variant": value})
+		return slices.Concat(jsontext.Value(`{"variant":`), value, jsontext.Value("}"))
 	case 't', 'f', '0':
 		e.fail(pointer, "decode.type",
 			`invalid variant %s: expected the variant's key in quotes, such as "on" or "off", not its value`, value)

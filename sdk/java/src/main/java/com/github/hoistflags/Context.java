@@ -6,6 +6,7 @@ import com.github.hoistflags.internal.Value;
 import java.util.Arrays;
 import java.util.List;
 import java.util.Map;
+import java.util.Objects;
 import java.util.stream.IntStream;
 
 /**
@@ -50,8 +51,7 @@ public final class Context {
     keyHead = root.keyHead();
     keyTail = root.keyTail();
     problems = builder.converter.problems();
-    Value key = root.get(Selector.TARGETING_KEY);
-    invalid = key != null && !key.type().equals("string");
+    invalid = root.hasInvalidKey();
   }
 
   /** Returns the context without a targeting key or attributes. */
@@ -113,6 +113,10 @@ public final class Context {
     private String[] names = new String[8];
     private Value[] values = new Value[8];
     private int size;
+
+    /** One bit for the hash of each name so far, so that a new name rarely needs a search. */
+    private long nameBits;
+
     private final Converter converter = new Converter();
 
     private Builder() {}
@@ -126,10 +130,7 @@ public final class Context {
       if (converted != null && name.equals(Selector.TARGETING_KEY)) {
         converted = converted.asTargetingKey();
       }
-      int index = 0;
-      while (index < size && !names[index].equals(name)) {
-        index++;
-      }
+      int index = findSlot(name);
       if (converted != null) {
         if (index == names.length) {
           names = Arrays.copyOf(names, 2 * size);
@@ -144,6 +145,17 @@ public final class Context {
         values[index] = values[size];
       }
       return this;
+    }
+
+    /** Returns the index of an attribute, or the size if it is new. */
+    private int findSlot(String name) {
+      long bit = 1L << Objects.hashCode(name);
+      int index = (nameBits & bit) == 0 ? size : 0;
+      nameBits |= bit;
+      while (index < size && !names[index].equals(name)) {
+        index++;
+      }
+      return index;
     }
 
     /** Calls {@link #set} for every entry. Null counts as an empty map. */

@@ -64,16 +64,28 @@ public final class Value {
   private Object[] readings;
 
   private Value(Kind kind, String text, double number) {
+    // One pass checks and packs the text. For short strings, starting a loop costs more than its
+    // body.
+    int length = text == null ? 0 : text.length();
+    int seen = 0;
+    long first = 0;
+    long second = 0;
+    for (int i = length - 1; i >= 0; i--) {
+      char c = text.charAt(i);
+      seen |= c;
+      second = second << 8 | first >>> 56;
+      first = first << 8 | c;
+    }
     this.kind = kind;
-    this.ascii = text != null && Text.isAscii(text);
+    this.ascii = text != null && seen < 0x80;
     this.text = text == null || ascii ? text : Text.wellFormed(text);
     this.number = number;
     this.items = null;
     this.names = null;
     this.targetingKey = null;
-    boolean packed = ascii && text.length() < 16;
-    this.head = packed ? pack(text, 0) : 0;
-    this.tail = packed ? pack(text, 8) | (text.length() + 1L) << 56 : 0;
+    boolean packed = ascii && length < 16;
+    this.head = packed ? first : 0;
+    this.tail = packed ? second | (length + 1L) << 56 : 0;
   }
 
   private Value(String[] names, Value[] items) {
@@ -86,14 +98,6 @@ public final class Value {
     this.head = 0;
     this.tail = 0;
     this.targetingKey = get(Selector.TARGETING_KEY);
-  }
-
-  private static long pack(String ascii, int from) {
-    long word = 0;
-    for (int i = Math.min(ascii.length(), from + 8) - 1; i >= from; i--) {
-      word = word << 8 | ascii.charAt(i);
-    }
-    return word;
   }
 
   /** Returns an object. It takes ownership of the arrays, which must not contain null. */
@@ -179,6 +183,11 @@ public final class Value {
   /** Returns the {@link #tail} of a context's targeting key, or 0 if that is not a short string. */
   public long keyTail() {
     return targetingKey == null || targetingKey.kind != Kind.STRING ? 0 : targetingKey.tail;
+  }
+
+  /** Reports whether a context has a targeting key that is not a string. */
+  public boolean hasInvalidKey() {
+    return targetingKey != null && targetingKey.kind != Kind.STRING;
   }
 
   /** Returns the number of an object's fields. */

@@ -474,7 +474,7 @@ bench-middleware-node: $(NODE_BUILD) ## Measure the cost of counting requests in
 bench-middleware-python: $(PYTHON_TOOLS) ## Measure the cost of counting requests in Django, Flask and FastAPI
 	@PYTHONPATH=$(CURDIR)/sdk/python/src:$(CURDIR)/sdk/python/tests:$(CURDIR)/bench/python $(PYTHON_TOOLS)/bin/python -m middleware
 
-bench-java: build package-java ## Time the Java SDK beside those of LaunchDarkly, Unleash and GrowthBook, in about a minute
+bench-java: build package-java ## Time the Java SDK beside those of LaunchDarkly and Unleash, in about a minute
 	cd bench/java && $(MVN) -Dhoist.version=$$(../../tools/version.sh maven) package && HOIST_BINARY=$(abspath $(BIN)) java --enable-native-access=ALL-UNNAMED -Dslf4j.internal.verbosity=ERROR -cp 'target/classes:target/lib/*' com.github.hoistflags.bench.Main
 
 sizing: build ## Measure large installations and write their table in bench/README.md

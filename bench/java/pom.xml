@@ -1,5 +1,5 @@
 <?xml version="1.0" encoding="UTF-8"?>
-<!-- The Java SDK beside those of LaunchDarkly, Unleash and GrowthBook: make bench-java -->
+<!-- The Java SDK beside those of LaunchDarkly and Unleash: make bench-java -->
 <project xmlns="http://maven.apache.org/POM/4.0.0">
   <modelVersion>4.0.0</modelVersion>
   <groupId>com.github.hoistflags</groupId>
@@ -10,13 +10,6 @@
     <project.build.sourceEncoding>UTF-8</project.build.sourceEncoding>
     <maven.compiler.release>25</maven.compiler.release>
   </properties>
-
-  <repositories>
-    <repository>
-      <id>jitpack.io</id>
-      <url>https://jitpack.io</url>
-    </repository>
-  </repositories>
 
   <dependencies>
     <dependency>
@@ -35,9 +28,9 @@
       <version>12.2.3</version>
     </dependency>
     <dependency>
-      <groupId>com.github.growthbook</groupId>
-      <artifactId>growthbook-sdk-java</artifactId>
-      <version>v0.10.10</version>
+      <groupId>com.google.code.gson</groupId>
+      <artifactId>gson</artifactId>
+      <version>2.15.0</version>
     </dependency>
     <dependency>
       <groupId>dev.openfeature</groupId>

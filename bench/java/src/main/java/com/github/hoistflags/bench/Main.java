@@ -34,10 +34,9 @@ public final class Main {
               .replaceAll(".*(127\\.0\\.0\\.1:\\d+).*", "http://$1");
       try (HoistSdk hoist = new HoistSdk(folder, addr);
           Sdk launchDarkly = new LaunchDarklySdk(folder);
-          Sdk unleash = new UnleashSdk(folder, addr);
-          Sdk growthBook = new GrowthBookSdk()) {
+          Sdk unleash = new UnleashSdk(folder, addr)) {
         List<Row> rows = new ArrayList<>();
-        Stream.of(hoist, launchDarkly, unleash, growthBook).forEach(sdk -> rows.addAll(sdk.rows()));
+        Stream.of(hoist, launchDarkly, unleash).forEach(sdk -> rows.addAll(sdk.rows()));
         rows.forEach(row -> Workload.FLAGS.forEach(row::check));
         rows.add(Row.throughOpenFeature("a provider that returns a constant", new NoOpProvider()));
         printTable(rows, new Cell(hoist.inRequest(), Workload.ROLLING));
@@ -46,7 +45,6 @@ public final class Main {
     } finally {
       server.destroy();
     }
-    System.exit(0); // GrowthBook's threads are not daemons.
   }
 
   private static void printTable(List<Row> rows, Cell rolling) {

@@ -135,6 +135,11 @@ RolloutService/List {"flag":"probe-0"}
 UsageService/Get {"key":"probe-0","window":"720h","step":"24h"}
 UsageService/Get {"key":"probe-0","window":"24h","step":"30m"}
 UsageService/Get {"key":"probe-0","window":"1h","step":"1m"}`)},
+	{
+		name:  "web UI: search for a customer's key",
+		job:   all,
+		steps: inProduction(`FlagService/List {"mentions":"USER-7","ignoreCase":true}`),
+	},
 	{name: "web UI: suggestions of the rule editor", job: all, steps: inProduction(`SegmentService/List {"pageSize":1000}
 UsageService/List {"include":["attributes"]}`)},
 	{name: "web UI: refresh after a write", job: one, steps: "EnvironmentService/List\n" + `AuditService/List {"newest":true,"limit":1}` +
@@ -251,6 +256,8 @@ var requests = []row{
 		before: planLaunch("tidy-{i}") + "\n" + `hoist flag rule add tidy-{i} --if "plan in pro" --then on`},
 	{name: "hoist flag set, which cuts a schedule", job: one, steps: "hoist flag set cut-{i} --split on=5%,off=95%",
 		before: "hoist flag create cut-{i} --split on=10%,off=90% --enabled\nhoist flag schedule create cut-{i} --percentage 50 --at +99h"},
+	{name: "hoist flag kill, which holds a launch", job: one, steps: "hoist flag kill stopped-{i} --reason test",
+		before: planLaunch("stopped-{i}")},
 	{name: "hoist flag set, with 10 scheduled requests", job: one, steps: "hoist flag set ramp-{i} --description edited",
 		before: planRamp("ramp-{i}", 10)},
 	{job: one, steps: "hoist promotion create --from dev --to staging --flag probe-55", before: editProbeInDev + "created-{i}"},
@@ -274,6 +281,9 @@ func mergeDeclared(base, edited object) string {
 		encode(object{"environment": "production", "object": "flag", "base": []byte(encode(base)), "definition": []byte(encode(edited))})
 }
 
+// proposeFile opens a change request for the edits of a file, which replaces the earlier one.
+const proposeFile = "hoist apply -f edited.json --change Files --auto-apply --supersede"
+
 var flagFiles = slices.Concat(each(all, `
 hoist export -o json
 hoist export --format sdk`), []row{
@@ -291,6 +301,7 @@ hoist export --format sdk`), []row{
 	{name: "hoist diff, one flag", job: all, steps: "hoist diff -f edited.json", files: editExport("probe-56")},
 	{name: "hoist diff --impact, one flag", job: all, steps: "hoist diff -f edited.json --impact", files: editExport("probe-56")},
 	{name: "hoist apply, one flag", job: all, steps: "hoist apply -f edited.json", files: editExport("probe-56")},
+	{name: "hoist apply --supersede, one flag", job: all, steps: proposeFile, before: proposeFile, files: editExport("probe-59")},
 	{name: "hoist diff, every flag", job: all, steps: "hoist diff -f edited.json --timeout 5m", files: editExport("flag-"),
 		limit: mergeLimit},
 	{name: "hoist diff --impact, every flag", job: all, steps: "hoist diff -f edited.json --impact --timeout 5m",
@@ -305,4 +316,7 @@ var wholeCluster = []row{
 	{job: all, steps: "hoist cluster backup backup-{i}", limit: 2 * time.Second},
 	{job: all, steps: "hoist cluster restore restored-{i} --yes", before: "hoist cluster backup restored-{i}",
 		limit: 8 * time.Second},
+	{name: "hoist cluster restore, which keeps a cut and its hold", job: all, steps: "hoist cluster restore uncut-{i} --yes",
+		before: planLaunch("kept-{i}") + "\nhoist cluster backup uncut-{i}\nhoist flag set kept-{i} --split on=5%,off=95%",
+		limit:  8 * time.Second},
 }

@@ -88,6 +88,7 @@ func WithShownEffect(ctx context.Context, state *fsm.State, p fsm.Proposal, cmd 
 			c, ok = env.Opened(receipt.Revision)
 		}
 		if ok && c.Shown != nil {
+			after = after.SharingForks() // the rows and the directions both run the earlier requests
 			*rows = coverage.Of(after, env, c, now).Rows()
 			return withDirections(shown, requestDirections(after, env, c, now))
 		}

@@ -51,7 +51,7 @@ func (f *future) describeFlag(key string) flagEffect {
 		planned := f.timelineOf(n.pending, nil)
 		n.addPlanned(planned)
 		if !planned.onlyDescriptionsDiffer(n.pending) {
-			n.addContingencies()
+			n.addContingencies(planned)
 		}
 	}
 	if len(n.rows) > maxRows {
@@ -205,10 +205,13 @@ func (n *narrative) addPlanned(t *timeline) {
 }
 
 // addContingencies adds the rows that only a contingency reveals. It combines contingencies only to prove that there is none.
-func (n *narrative) addContingencies() {
+func (n *narrative) addContingencies(planned *timeline) {
 	isSilent := func() bool { return len(n.rows) == 0 }
 	list := n.pending.contingencies
 	for _, c := range list {
+		if c.owner == ownerOperator && !planned.mayHaveRollout(n.pending.flags) {
+			continue // there is nothing to promote, so the scenario would repeat the planned timeline
+		}
 		if !c.isFallback {
 			n.addScenario([]contingency{c})
 		}

@@ -4,8 +4,10 @@ import (
 	"errors"
 	"math"
 	"slices"
+	"strings"
 
 	"github.com/hoistflags/hoist/fsm"
+	"github.com/hoistflags/hoist/fsm/model"
 	"github.com/hoistflags/hoist/internal/schedules/due"
 )
 
@@ -89,6 +91,20 @@ func (t *timeline) record(causes []cause, prior sideState) {
 		m.sides[side] = b.state()
 	}
 	t.moments = append(t.moments, m)
+}
+
+// mayHaveRollout reports whether a rollout overrides one of the flags at any moment, or the timeline is too short to tell.
+func (t *timeline) mayHaveRollout(flags []string) bool {
+	isOfRollout := func(x model.Override) bool { return strings.HasPrefix(x.Owner, model.OwnerRollout) }
+	for _, m := range t.moments {
+		for side := range t.eachBranch {
+			env := m.sides[side].env
+			if slices.ContainsFunc(flags, func(flag string) bool { return slices.ContainsFunc(env.Overrides(flag), isOfRollout) }) {
+				return true
+			}
+		}
+	}
+	return t.isCut
 }
 
 // advance goes to the next moment, and reports whether there was one.

@@ -35,7 +35,7 @@ func newMetrics() *metrics {
 			Help: "Writes that failed with UNKNOWN_OUTCOME. If it grows without leader changes, check the network between servers."}),
 		fenced: prometheus.NewCounter(prometheus.CounterOpts{
 			Name: "hoist_fenced_total",
-			Help: "Rejected rollout transitions from a deposed leader. No action is needed: this keeps a partitioned server from making decisions.",
+			Help: "Outdated writes that were rejected: rollout transitions from a deposed leader, and late kills. No action is needed.",
 		}),
 		abandoned: prometheus.NewGauge(prometheus.GaugeOpts{
 			Name: "hoist_raft_abandoned_futures",

@@ -62,6 +62,9 @@ func TestProposal_RoundTrip(t *testing.T) {
 			revision := rapid.Uint64().Draw(rt, "revision")
 			p.ExpectedRevision = &revision
 		}
+		if rapid.Bool().Draw(rt, "late") {
+			p.CheckedThrough = rapid.Uint64().Draw(rt, "checked")
+		}
 		if rapid.Bool().Draw(rt, "baselines") {
 			p.Baselines = map[string]model.Measurement{"errors": {At: p.At, Verdict: model.VerdictSuccessful, Value: "[0.01]"}}
 		}
@@ -204,7 +207,7 @@ func TestDecodeProposal_RejectsUnknownAndTruncatedEncodings(t *testing.T) {
 		want string
 	}{
 		"only a version": {valid[:1], "unknown version"},
-		"newer version":  {append([]byte{2}, valid[1:]...), "unknown version"},
+		"newer version":  {append([]byte{3}, valid[1:]...), "unknown version"},
 		"truncated":      {valid[:len(valid)-1], "truncated"},
 
 		"malformed verdict":           {bytes.Replace(withVerdict, []byte("{"), []byte("["), 1), "invalid verdict"},

@@ -33,6 +33,10 @@ type Proposal struct {
 	// in [Change.KeepsPlans]. Since state version 14.
 	KeepsPlans bool
 
+	// CheckedThrough, if not 0, is the sequence number of the last audit event that the author of a late stop has checked for [StopEnds].
+	// The entry is rejected if a later event has ended one of its stops. Since state version 14.
+	CheckedThrough uint64
+
 	Verdict *verdict.Change // since state version 7; the leader sets it for an action on a change request; see change_verdict.go
 
 	valueVerdict *valueVerdict // since state version 4; set by State.SubmitValidated
@@ -65,7 +69,11 @@ type Outcome struct {
 // MaxEntry is the maximum size of a log entry in bytes. Split divides larger writes.
 const MaxEntry = 128 << 10
 
-const proposalVersion = 1
+// The versions of an encoded proposal. A proposal has the oldest version that can hold its fields.
+const (
+	proposalVersion        = 1
+	checkedProposalVersion = 2 // CheckedThrough precedes the command
+)
 
 // Bits in the second byte of an encoded proposal that mark its optional fields.
 const (
@@ -76,7 +84,7 @@ const (
 	proposalHasVerdict
 	proposalHasChangeVerdict
 	proposalHasBaselines
-	proposalKeepsPlans // the last bit; a further field needs a new proposalVersion
+	proposalKeepsPlans // the last bit; a further field needs a new version
 )
 
 // Encode returns the data of a log entry: a version byte, presence bits, then length-prefixed fields.
@@ -132,6 +140,10 @@ func (p *Proposal) Encode() []byte {
 	if len(p.Baselines) > 0 {
 		b = appendBytes(b, mustEncode(p.Baselines))
 	}
+	if p.CheckedThrough != 0 {
+		b[0] = checkedProposalVersion
+		b = binary.AppendUvarint(b, p.CheckedThrough)
+	}
 	return append(b, p.Command...)
 }
 
@@ -144,7 +156,7 @@ func appendGuardOptions(b []byte, o *model.GuardOptions) []byte {
 
 // DecodeProposal decodes the output of Encode. The result's Command aliases data.
 func DecodeProposal(data []byte) (*Proposal, error) {
-	if len(data) < 2 || data[0] != proposalVersion {
+	if len(data) < 2 || data[0] != proposalVersion && data[0] != checkedProposalVersion {
 		return nil, errors.New("proposal: unknown version")
 	}
 	bits, r := data[1], recordReader{Rest: data[2:]}
@@ -175,6 +187,9 @@ func DecodeProposal(data []byte) (*Proposal, error) {
 		if err := json.Unmarshal(r.Bytes(), &p.Baselines, json.RejectUnknownMembers(true)); err != nil && !r.Failed {
 			return nil, fmt.Errorf("proposal: invalid baselines: %w", err)
 		}
+	}
+	if data[0] == checkedProposalVersion {
+		p.CheckedThrough = r.Uvarint()
 	}
 	if r.Failed {
 		return nil, fmt.Errorf("proposal: truncated at %d bytes", len(data))

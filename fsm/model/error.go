@@ -20,7 +20,7 @@ const (
 	KindFrozen       Kind = "FROZEN"  // a freeze blocks the operation
 	KindDenied       Kind = "PERM_DENIED"
 	KindUnknownToken Kind = "AUTH_TOKEN" // the actor's token is unknown, revoked or expired
-	KindFenced       Kind = "FENCED"     // the controller's term has ended
+	KindFenced       Kind = "FENCED"     // the controller's term has ended, or the check of a late stop is outdated
 
 	// Errors of change requests and promotions.
 

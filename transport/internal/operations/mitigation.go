@@ -23,12 +23,13 @@ import (
 
 const (
 	mitigationTime  = 30 * time.Second       // how long the server keeps trying, from the arrival of the request
-	retryTimeout    = 3 * time.Second        // of one retry, and so the longest time between its check and its commit
+	retryTimeout    = 3 * time.Second        // of one retry
 	retryPause      = 100 * time.Millisecond // between retries
 	maxRetriedStops = 1024                   // at once; each keeps a goroutine and its request
 )
 
-// isMitigation reports whether a command is a mitigation.
+// isMitigation reports whether a command is a mitigation. Every mitigation is [priority.Urgent], but a write may be retried without its
+// caller only if [fsm.StopEnds] can find its end. That excludes other urgent writes, such as a freeze or a whole definition.
 func isMitigation(cmd fsm.Command) bool {
 	switch c := cmd.(type) {
 	case fsm.Kill:
@@ -60,27 +61,29 @@ type clusterNode interface {
 // mitigate is writeOnce for a mitigation. If the write fails for a reason that may pass, the caller gets that error at once, so that it
 // can try another server, and this server keeps trying.
 func (wr *writer) mitigate(ctx context.Context, req Request, builder commandBuilder) (*hoistv1.Receipt, error) {
-	deadline, sent := time.Now().Add(mitigationTime), sentNow(wr.store.State())
+	deadline := time.Now().Add(mitigationTime)
+	late := &lateMitigation{original: builder, actor: req.Caller.Actor, sent: sentNow(wr.store.State())}
 	first := builder
 	if node, ok := wr.node.(clusterNode); ok {
 		defer node.HastenElection()()
 		if since, isAbsent := node.AbsentSince(); isAbsent && hasCallerLeft(ctx) {
-			sent = sending{at: since}
-			first = withoutEndedStops(builder, req, sent)
+			late.sent = sending{at: since}
+			first = late.builder()
 		}
 	}
 	receipt, err := wr.writeOnce(ctx, req, first)
+	if err == nil && len(late.leftOut) > 0 {
+		wr.logMitigation(req, late, nil)
+	}
 	failed, isWriteError := errors.AsType[*apierror.WriteError](err)
 	if !isWriteError || !mayPass(err) && !errors.Is(err, errStopEnded) {
 		return receipt, err
 	}
 	req.Options = cmp.Or(proto.CloneOf(req.Options), &hoistv1.WriteOptions{})
 	req.Options.RequestId = failed.RequestID // the first attempt may be in the log
-	retry := func(ctx context.Context) {
-		wr.logMitigation(req, builder, wr.retryMitigation(ctx, req, withoutEndedStops(builder, req, sent)))
-	}
+	retry := func(ctx context.Context) { wr.logMitigation(req, late, wr.retryMitigation(ctx, req, late.builder())) }
 	if !wr.retries.start(req, deadline, retry) {
-		wr.logMitigation(req, builder, err)
+		wr.logMitigation(req, late, err)
 		return nil, err
 	}
 	failed.Err = withMoreDetail(failed.Err,
@@ -108,19 +111,24 @@ func (wr *writer) retryMitigation(ctx context.Context, req Request, builder comm
 	}
 }
 
-// mayPass reports whether a write has failed only because its time ran out, or because no leader was reachable.
+// mayPass reports whether a write has failed only because its time ran out, no leader was reachable, or its check for ended stops was
+// outdated.
 func mayPass(err error) bool {
 	if known, ok := errors.AsType[*model.Error](err); ok {
-		return slices.Contains(
-			[]model.Kind{model.KindNoQuorum, model.KindNotLeader, model.KindUnknownOutcome, apierror.KindNotReady}, known.Kind)
+		return slices.Contains([]model.Kind{
+			model.KindNoQuorum, model.KindNotLeader, model.KindUnknownOutcome, apierror.KindNotReady, model.KindFenced,
+		}, known.Kind)
 	}
 	return errors.Is(err, context.Canceled) || errors.Is(err, context.DeadlineExceeded)
 }
 
 // logMitigation logs the result that the caller of a mitigation has not received.
-func (wr *writer) logMitigation(req Request, builder commandBuilder, err error) {
-	logger := wr.logger.With("write", describeMitigation(wr.store.State(), req, builder), "actor", req.Caller.Actor.ID,
+func (wr *writer) logMitigation(req Request, m *lateMitigation, err error) {
+	logger := wr.logger.With("write", m.describe(wr.store.State()), "actor", req.Caller.Actor.ID,
 		"tenant", req.Caller.Tenant, "request_id", req.Options.GetRequestId())
+	if len(m.leftOut) > 0 {
+		logger = logger.With("left_out", listKeys(m.leftOut))
+	}
 	if err != nil {
 		logger.Error("gave up on a kill, pause or abort", "error", err)
 		return
@@ -128,24 +136,37 @@ func (wr *writer) logMitigation(req Request, builder commandBuilder, err error) 
 	logger.Info("a kill, pause or abort is in effect after a retry")
 }
 
-// describeMitigation names a mitigation, such as "flag.kill checkout in production".
-func describeMitigation(state *fsm.State, req Request, builder commandBuilder) string {
-	cmd, err := builder.build(state)
+// describe names the mitigation, such as "flag.kill checkout in production".
+func (m *lateMitigation) describe(state *fsm.State) string {
+	cmd, err := m.original.build(state)
 	if err != nil {
 		return err.Error()
 	}
-	verb, keys := cmd.Verb(), []string(nil)
-	for _, part := range unbatched(cmd) {
-		verb, keys = part.Verb(), append(keys, fsm.TargetOf(part).Key)
+	verb, keys := cmd.Verb(), targetKeys(cmd)
+	if parts := unbatched(cmd); len(parts) > 0 {
+		verb = parts[0].Verb()
 	}
-	if trigger, exists := state.Token(req.Caller.Actor.Token); exists && trigger.Kind == model.TokenTrigger {
+	if trigger, exists := state.Token(m.actor.Token); exists && trigger.Kind == model.TokenTrigger {
 		keys = trigger.Flags
 	}
+	return verb + " " + listKeys(keys) + " in " + fsm.TargetOf(cmd).Environment
+}
+
+// targetKeys returns the key of each object that a command or a batch names.
+func targetKeys(cmd fsm.Command) (keys []string) {
+	for _, part := range unbatched(cmd) {
+		keys = append(keys, fsm.TargetOf(part).Key)
+	}
+	return keys
+}
+
+// listKeys joins the first keys for the log, and counts the others.
+func listKeys(keys []string) string {
 	const maxKeys = 10
 	if len(keys) > maxKeys {
 		keys = append(keys[:maxKeys:maxKeys], fmt.Sprintf("and %d more", len(keys)-maxKeys))
 	}
-	return verb + " " + strings.Join(keys, ", ") + " in " + fsm.TargetOf(cmd).Environment
+	return strings.Join(keys, ", ")
 }
 
 // mitigationRetries runs the retries of mitigations whose first attempt has failed.

@@ -3,19 +3,17 @@ package operations
 import (
 	"context"
 	"errors"
-	"math"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/hoistflags/hoist/fsm"
 	"github.com/hoistflags/hoist/fsm/model"
-	"github.com/hoistflags/hoist/fsm/replay/itemnode"
 )
 
 var errStopEnded = errors.New("it was dropped, because it would undo a later unkill, enable, resume or retry")
 
-// sending is the earliest moment at which a mitigation is taken to have been sent.
+// sending is the earliest moment at which a mitigation is taken to have been sent. A position in the audit log is not enough, because a
+// server that is cut off also lacks earlier events.
 type sending struct {
 	at       time.Time
 	auditSeq uint64 // of an audit event that precedes it, or 0
@@ -37,99 +35,74 @@ func hasCallerLeft(ctx context.Context) bool {
 	}
 }
 
-// laterEvents returns the audit events of an environment that happened after the sending. Their position is not enough to decide that,
-// because a server that is cut off also lacks earlier events.
-func (s sending) laterEvents(state *fsm.State, scope model.Scope) []model.Audit {
-	return slices.DeleteFunc(state.Audit(s.auditSeq, math.MaxInt), func(event model.Audit) bool {
-		return event.At < s.at.UnixMilli() || event.Tenant != scope.Tenant || event.Environment != scope.Environment
-	})
+// lateMitigation is a mitigation that other writes may have overtaken since its sending. Only one attempt uses it at a time.
+type lateMitigation struct {
+	original commandBuilder
+	actor    model.Actor
+	sent     sending
+
+	leftOut []string // the flags whose stops the last attempt has left out
 }
 
-// withoutEndedStops returns a builder for the retries of a mitigation. It leaves out the stops that a write has ended since the sending,
-// and fails with errStopEnded if none is left.
-func withoutEndedStops(builder commandBuilder, req Request, sent sending) commandBuilder {
-	return computedCommand(func(state *fsm.State) (fsm.Command, error) {
-		cmd, err := builder.build(state)
-		if err != nil {
-			return nil, err
+// builder returns the builder of an attempt. It leaves out the stops that a write has ended since the sending, and fails with errStopEnded
+// if none is left.
+func (m *lateMitigation) builder() commandBuilder {
+	builder := computedCommand(m.build)
+	builder.isLate = true
+	return builder
+}
+
+func (m *lateMitigation) build(state *fsm.State) (fsm.Command, error) {
+	cmd, err := m.original.build(state)
+	if err != nil {
+		return nil, err
+	}
+	target := fsm.TargetOf(cmd)
+	scope := model.Scope{Tenant: target.Tenant, Environment: target.Environment}
+	ends := state.StopEndsAfter(scope, m.actor, m.sent.auditSeq, m.sent.at.UnixMilli())
+	var remaining []fsm.Command
+	m.leftOut = nil
+	for _, part := range unbatched(cmd) {
+		ended := ends.UndoneBy(part)
+		if len(ended) == 0 {
+			remaining = append(remaining, part)
 		}
-		target := fsm.TargetOf(cmd)
-		env, exists := state.Environment(target.Tenant, target.Environment)
-		if !exists {
-			return cmd, nil // fsm rejects it
-		}
-		scope := model.Scope{Tenant: target.Tenant, Environment: target.Environment}
-		ends := stopEnds{env: env, events: sent.laterEvents(state, scope)}
-		ends.trigger, _ = state.Token(req.Caller.Actor.Token)
-		parts := unbatched(cmd)
-		remaining := slices.DeleteFunc(slices.Clone(parts), ends.includes)
-		switch len(remaining) {
-		case len(parts):
-			return cmd, nil
-		case 0:
-			return nil, errStopEnded
-		}
+		m.leftOut = append(m.leftOut, ended...)
+	}
+	switch {
+	case len(m.leftOut) == 0:
+		return cmd, nil
+	case len(remaining) > 0:
 		return fsm.Batch{Scope: scope, Commands: remaining}, nil
-	})
+	case !m.stopsOtherFlags(state, cmd):
+		return nil, errStopEnded
+	case !state.SupportsLateStops(): // repeating a stop is safer than losing one
+		m.leftOut = nil
+	}
+	return withExceptions(cmd, m.leftOut), nil
 }
 
-// stopEnds finds the ends of stops among the audit events of an environment.
-type stopEnds struct {
-	env     *fsm.Environment
-	events  []model.Audit
-	trigger *fsm.Token // the caller's token, if any
-}
-
-// includes reports whether an event has ended the stop that a command makes.
-func (e stopEnds) includes(cmd fsm.Command) bool {
-	switch c := cmd.(type) {
-	case fsm.Kill:
-		return e.hasFlagEvent(c.Key, "unkilled")
-	case fsm.SetEnabled:
-		return e.hasFlagEvent(c.Key, "enabled")
-	case fsm.SwitchSchedule:
-		c.Running = true
-		return e.has(c.Verb(), itemnode.FlagPrefix+c.Flag)
-	case fsm.TransitionExperiment:
-		c.Action = model.ExperimentResume
-		return e.has(c.Verb(), string(model.ObjectExperiment)+"/"+c.Key)
-	case fsm.TransitionRollout:
-		return e.continuesRollout(func(r *model.Rollout) bool { return r.ID == c.ID })
+// stopsOtherFlags reports whether a single command also acts on flags that are not left out.
+func (m *lateMitigation) stopsOtherFlags(state *fsm.State, cmd fsm.Command) bool {
+	switch cmd.(type) {
 	case fsm.KillRollouts:
-		return e.continuesRollout(func(*model.Rollout) bool { return true })
+		return true
 	case fsm.FireTrigger:
-		return e.trigger != nil && slices.ContainsFunc(e.trigger.Flags, e.endsTriggeredStop)
+		trigger, exists := state.Token(m.actor.Token)
+		return exists && slices.ContainsFunc(trigger.Flags, func(flag string) bool { return !slices.Contains(m.leftOut, flag) })
 	}
 	return false
 }
 
-func (e stopEnds) endsTriggeredStop(flag string) bool {
-	if e.trigger.Action == model.TriggerKill {
-		return e.hasFlagEvent(flag, "unkilled")
+// withExceptions returns a command that selects its own flags, with some flags that it must skip.
+func withExceptions(cmd fsm.Command, flags []string) fsm.Command {
+	switch c := cmd.(type) {
+	case fsm.KillRollouts:
+		c.Except = flags
+		return c
+	case fsm.FireTrigger:
+		c.Except = flags
+		return c
 	}
-	return e.continuesRollout(func(r *model.Rollout) bool { return r.Flag == flag })
-}
-
-func (e stopEnds) has(verb, target string) bool {
-	return slices.ContainsFunc(e.events, func(event model.Audit) bool { return event.Verb == verb && event.Target == target })
-}
-
-// hasFlagEvent reports whether any kind of write has done something to a flag; see fsm.WriteEffect.Events.
-func (e stopEnds) hasFlagEvent(flag, name string) bool {
-	target := itemnode.FlagPrefix + flag
-	return slices.ContainsFunc(e.events, func(event model.Audit) bool {
-		return event.Target == target && slices.Contains(e.env.EffectAt(event.Index).Events(flag), name)
-	})
-}
-
-// continuesRollout reports whether a selected rollout was resumed or retried.
-func (e stopEnds) continuesRollout(selects func(*model.Rollout) bool) bool {
-	resume, retry := fsm.TransitionRollout{Action: model.RolloutActionResume}, fsm.TransitionRollout{Action: model.RolloutActionRetry}
-	return slices.ContainsFunc(e.events, func(event model.Audit) bool {
-		if event.Verb != resume.Verb() && event.Verb != retry.Verb() {
-			return false
-		}
-		rollout, exists := e.env.Rollout(strings.TrimPrefix(event.Target, model.OwnerRollout))
-		return exists && selects(rollout)
-	})
+	return cmd
 }

@@ -4,6 +4,10 @@ import (
 	"bytes"
 	"context"
 	"log/slog"
+	"slices"
+	"strconv"
+	"strings"
+	"sync"
 	"sync/atomic"
 	"testing"
 	"testing/synctest"
@@ -11,6 +15,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/hoistflags/hoist/evaluator"
 	"github.com/hoistflags/hoist/fsm"
 	"github.com/hoistflags/hoist/fsm/model"
 	hoistv1 "github.com/hoistflags/hoist/transport/api/hoist/v1"
@@ -25,6 +30,8 @@ type cutOffServer struct {
 	isCutOff atomic.Bool
 	frozenAt time.Time    // when its last freeze began, or zero
 	log      bytes.Buffer // read it only after synctest.Wait
+
+	concurrentWrites atomic.Pointer[func()]
 }
 
 type cutOffNode struct {
@@ -39,9 +46,13 @@ func (n cutOffNode) AbsentSince() (time.Time, bool) {
 }
 
 func withCutOffServer(t *testing.T, test func(t *testing.T, s *cutOffServer)) {
+	withCutOffServerAtVersion(t, fsm.StateVersion, test)
+}
+
+func withCutOffServerAtVersion(t *testing.T, version int, test func(t *testing.T, s *cutOffServer)) {
 	synctest.Test(t, func(t *testing.T) {
 		s := &cutOffServer{}
-		s.fixture = newFixture(t, func(cfg *operations.Config) {
+		s.fixture = newFixtureAtVersion(t, version, func(cfg *operations.Config) {
 			cfg.Node, cfg.Logger = cutOffNode{cfg.Node, s}, slog.New(slog.NewTextHandler(&s.log, nil))
 		})
 		s.node.readIndex = func() error {
@@ -50,7 +61,12 @@ func withCutOffServer(t *testing.T, test func(t *testing.T, s *cutOffServer)) {
 			}
 			return nil
 		}
-		s.node.beforePropose = func(*fsm.Proposal) error { return s.node.readIndex() }
+		s.node.beforePropose = func(*fsm.Proposal) error {
+			if writes := s.concurrentWrites.Load(); writes != nil {
+				(*writes)()
+			}
+			return s.node.readIndex()
+		}
 		s.putFlags(dev, flagServing(t, "pay", "on"), flagServing(t, "search", "on"))
 		time.Sleep(time.Second)
 		test(t, s)
@@ -81,6 +97,19 @@ func (s *cutOffServer) kill(flags operations.Selection) func() error {
 	}
 }
 
+func (s *cutOffServer) killAllRollouts() error {
+	_, err := s.Rollouts.KillAll(s.t.Context(), s.request(s.admin), &hoistv1.KillRolloutsRequest{Reason: "incident"})
+	return err
+}
+
+// beforeNextCommit runs writes once, after the server has built its next proposal and before that proposal is committed.
+func (s *cutOffServer) beforeNextCommit(writes func()) {
+	var once sync.Once
+	s.beforeEachCommit(func() { once.Do(writes) })
+}
+
+func (s *cutOffServer) beforeEachCommit(writes func()) { s.concurrentWrites.Store(&writes) }
+
 // mitigation is a stop, and the commands with which another server makes and ends the same stop.
 type mitigation struct {
 	send      func() error
@@ -94,8 +123,12 @@ func flagMitigation(s *cutOffServer, send func() error) mitigation {
 }
 
 func rolloutMitigation(s *cutOffServer, stop, end model.RolloutAction) mitigation {
-	s.putFlags(dev, flagServing(s.t, "new", "off"))
-	started, err := s.Rollouts.Start(s.t.Context(), s.request(s.admin), &hoistv1.StartRolloutRequest{Plan: canaryDocument("new")})
+	return rolloutMitigationOf(s, "new", stop, end)
+}
+
+func rolloutMitigationOf(s *cutOffServer, flag string, stop, end model.RolloutAction) mitigation {
+	s.putFlags(dev, flagServing(s.t, flag, "off"))
+	started, err := s.Rollouts.Start(s.t.Context(), s.request(s.admin), &hoistv1.StartRolloutRequest{Plan: canaryDocument(flag)})
 	require.NoError(s.t, err)
 	id := started.GetRollout().GetId()
 	rollout := func() *model.Rollout { r, _ := s.env(dev).Rollout(id); return r }
@@ -119,8 +152,7 @@ var mitigations = map[string]func(s *cutOffServer) mitigation{
 	"kill":        func(s *cutOffServer) mitigation { return flagMitigation(s, s.kill(operations.Selection{Key: "pay"})) },
 	"kill of all": func(s *cutOffServer) mitigation { return flagMitigation(s, s.kill(operations.Selection{All: true})) },
 	"trigger": func(s *cutOffServer) mitigation {
-		fire := createKillTrigger(s.fixture, s.admin, "pay")
-		return flagMitigation(s, func() error { _, err := fire(alerts.Notification{Firing: firingAlert("a1")}); return err })
+		return flagMitigation(s, s.trigger("kill", "pay"))
 	},
 	"disable": func(s *cutOffServer) mitigation {
 		m := flagMitigation(s, func() error {
@@ -139,28 +171,59 @@ var mitigations = map[string]func(s *cutOffServer) mitigation{
 	},
 	"kill of all rollouts": func(s *cutOffServer) mitigation {
 		m := rolloutMitigation(s, model.RolloutActionAbort, model.RolloutActionRetry)
-		m.send = func() error {
-			_, err := s.Rollouts.KillAll(s.t.Context(), s.request(s.admin), &hoistv1.KillRolloutsRequest{Reason: "incident"})
-			return err
-		}
+		m.send = s.killAllRollouts
 		return m
 	},
-	"pause of a schedule": func(s *cutOffServer) mitigation {
-		created, err := s.Schedules.Create(s.t.Context(), s.request(s.admin), dev, &operations.ScheduleRequest{
-			Flag: "pay", Action: "SET_PERCENTAGE", Percentage: new(80.0), Start: time.Now().Add(time.Hour).Format(time.RFC3339)})
-		require.NoError(s.t, err)
-		id := created.GetSchedule().GetId()
-		return mitigation{
-			send: func() error { _, err := s.Schedules.Pause(s.t.Context(), s.request(s.admin), dev, id); return err },
-			stop: fsm.SwitchSchedule{
-				Scope: dev,
-				Flag:  "pay",
-				ID:    id,
-			},
-			end:       fsm.SwitchSchedule{Scope: dev, Flag: "pay", ID: id, Running: true},
-			isStopped: func() bool { return s.env(dev).Scheduled()[0].Progress.State == model.SchedulePaused },
-		}
+	"pause of a schedule": scheduleMitigation,
+	"kill of all rollouts, for a schedule": func(s *cutOffServer) mitigation {
+		m := scheduleMitigation(s)
+		m.send = s.killAllRollouts
+		return m
 	},
+	"pause of an experiment": experimentMitigation,
+	"kill of all rollouts, for an experiment": func(s *cutOffServer) mitigation {
+		m := experimentMitigation(s)
+		m.send = s.killAllRollouts
+		return m
+	},
+}
+
+func experimentMitigation(s *cutOffServer) mitigation {
+	transition := func(action model.ExperimentAction) fsm.TransitionExperiment {
+		return fsm.TransitionExperiment{Scope: dev, Key: "pay", Action: action}
+	}
+	plan := salesExperimentPlan("pay")
+	slices.Reverse(plan.Arms) // the control is off, because a kill of all rollouts spares an experiment that keeps users off
+	s.putFlags(dev, flagServing(s.t, "pay", "off"))
+	s.apply(salesMetricCommand())
+	s.apply(fsm.PutExperiment{Scope: dev, Plan: plan})
+	s.apply(transition(model.ExperimentStart))
+	return mitigation{
+		send: func() error {
+			_, err := s.Experiments.Transition(s.t.Context(), s.request(s.admin), transition(model.ExperimentPause), false)
+			return err
+		},
+		stop:      transition(model.ExperimentPause),
+		end:       transition(model.ExperimentResume),
+		isStopped: func() bool { x, _ := s.env(dev).Experiment("pay"); return x.State != model.ExperimentRunning },
+	}
+}
+
+func scheduleMitigation(s *cutOffServer) mitigation {
+	created, err := s.Schedules.Create(s.t.Context(), s.request(s.admin), dev, &operations.ScheduleRequest{
+		Flag: "pay", Action: "SET_PERCENTAGE", Percentage: new(80.0), Start: time.Now().Add(time.Hour).Format(time.RFC3339)})
+	require.NoError(s.t, err)
+	id := created.GetSchedule().GetId()
+	return mitigation{
+		send: func() error { _, err := s.Schedules.Pause(s.t.Context(), s.request(s.admin), dev, id); return err },
+		stop: fsm.SwitchSchedule{
+			Scope: dev,
+			Flag:  "pay",
+			ID:    id,
+		},
+		end:       fsm.SwitchSchedule{Scope: dev, Flag: "pay", ID: id, Running: true},
+		isStopped: func() bool { return s.env(dev).Scheduled()[0].Progress.State != "" },
+	}
 }
 
 func TestMitigation_IsAppliedWhenTheLeaderReturns(t *testing.T) {
@@ -190,14 +253,158 @@ func TestMitigation_NeverUndoesALaterEndOfItsStop(t *testing.T) {
 				s.apply(m.end)
 				s.reconnect()
 				require.False(t, m.isStopped())
-				if name == "kill of all" {
-					require.False(t, s.servesOn(dev, "search", "user"), "the other flags are still killed")
-				} else {
-					require.Contains(t, s.log.String(), "would undo a later")
-				}
+				require.Regexp(t, `left_out=(pay|new)\b`, s.log.String())
 			})
 		})
 	}
+}
+
+func TestMitigation_NeverUndoesAnEndBetweenItsCheckAndItsCommit(t *testing.T) {
+	t.Parallel()
+	for name, prepare := range mitigations {
+		t.Run(name, func(t *testing.T) {
+			withCutOffServer(t, func(t *testing.T, s *cutOffServer) {
+				m := prepare(s)
+				s.failWithoutLeader(m.send)
+				s.beforeNextCommit(func() {
+					s.apply(m.stop)
+					s.apply(m.end)
+				})
+				s.reconnect()
+				require.False(t, m.isStopped())
+				require.Regexp(t, `left_out=(pay|new)\b`, s.log.String())
+			})
+		})
+	}
+}
+
+// Each case returns the stop that is ended meanwhile, with the write that makes both stops, and the other stop.
+var mitigationsOfTwoFlags = map[string]func(s *cutOffServer) (ended, other mitigation){
+	"kill of all": func(s *cutOffServer) (ended, other mitigation) {
+		return mitigations["kill of all"](s), mitigation{isStopped: func() bool { return !s.servesOn(dev, "search", "user") }}
+	},
+	"trigger that kills": func(s *cutOffServer) (ended, other mitigation) {
+		return flagMitigation(s, s.trigger("kill", "pay", "search")),
+			mitigation{isStopped: func() bool { return !s.servesOn(dev, "search", "user") }}
+	},
+	"trigger that pauses": func(s *cutOffServer) (ended, other mitigation) {
+		ended, other = twoRollouts(s)
+		ended.send = s.trigger("pause", "new", "other")
+		return ended, other
+	},
+	"kill of all rollouts": func(s *cutOffServer) (ended, other mitigation) {
+		ended, other = twoRollouts(s)
+		ended.send = s.killAllRollouts
+		return ended, other
+	},
+}
+
+func twoRollouts(s *cutOffServer) (first, second mitigation) {
+	return rolloutMitigationOf(s, "new", model.RolloutActionPause, model.RolloutActionResume),
+		rolloutMitigationOf(s, "other", model.RolloutActionPause, model.RolloutActionResume)
+}
+
+// trigger creates a trigger, and returns a function that fires it.
+func (s *cutOffServer) trigger(action string, flags ...string) func() error {
+	fire := createTrigger(s.fixture, s.admin, action, flags...)
+	return func() error { _, err := fire(alerts.Notification{Firing: firingAlert("a1")}); return err }
+}
+
+func TestMitigation_LeavesOutOnlyTheFlagsWhoseStopWasEnded(t *testing.T) {
+	t.Parallel()
+	for name, prepare := range mitigationsOfTwoFlags {
+		t.Run(name, func(t *testing.T) {
+			withCutOffServer(t, func(t *testing.T, s *cutOffServer) {
+				ended, other := prepare(s)
+				s.failWithoutLeader(ended.send)
+				s.apply(ended.stop)
+				s.apply(ended.end)
+				s.reconnect()
+				require.False(t, ended.isStopped())
+				require.True(t, other.isStopped())
+				require.Regexp(t, `is in effect after a retry.*left_out=(pay|new)\n`, s.log.String())
+			})
+		})
+	}
+}
+
+// Version 13 cannot leave a flag out of every command. Repeating a stop is then safer than losing one.
+func TestMitigation_LosesNoStopInVersion13(t *testing.T) {
+	t.Parallel()
+	for name, prepare := range mitigationsOfTwoFlags {
+		t.Run(name, func(t *testing.T) {
+			withCutOffServerAtVersion(t, 13, func(t *testing.T, s *cutOffServer) {
+				ended, other := prepare(s)
+				s.failWithoutLeader(ended.send)
+				s.apply(ended.stop)
+				s.apply(ended.end)
+				s.reconnect()
+				require.True(t, other.isStopped())
+				require.Equal(t, ended.isStopped(), !strings.Contains(s.log.String(), "left_out"))
+			})
+		})
+	}
+}
+
+func TestMitigation_IsNotDelayedByOtherWrites(t *testing.T) {
+	t.Parallel()
+	withCutOffServer(t, func(t *testing.T, s *cutOffServer) {
+		s.failWithoutLeader(s.kill(operations.Selection{Key: "pay"}))
+		commits := 0
+		s.beforeEachCommit(func() {
+			commits++
+			edited := flagServing(t, "pay", "on")
+			edited.Description = strconv.Itoa(commits)
+			s.putFlags(dev, edited)
+			s.apply(fsm.Kill{Scope: dev, Key: "search"})
+			s.apply(fsm.Unkill{Scope: dev, Key: "search"})
+		})
+		s.reconnect()
+		require.False(t, s.servesOn(dev, "pay", "user"))
+		require.Equal(t, 1, commits)
+	})
+}
+
+func TestMitigation_FirstAttemptIsUnconditional(t *testing.T) {
+	t.Parallel()
+	withCutOffServer(t, func(t *testing.T, s *cutOffServer) {
+		m := mitigations["kill"](s)
+		s.beforeNextCommit(func() {
+			s.apply(m.stop)
+			s.apply(m.end)
+		})
+		require.NoError(t, m.send())
+		require.True(t, m.isStopped())
+	})
+}
+
+// The parts of a large kill stay staged after its commit has failed.
+func TestMitigation_DoesNotReuseThePartsOfAnEndedStop(t *testing.T) {
+	t.Parallel()
+	withCutOffServer(t, func(t *testing.T, s *cutOffServer) {
+		flags := make([]*evaluator.Flag, 300)
+		for i := range flags {
+			flags[i] = flagServing(t, "z"+strconv.Itoa(i), "on")
+		}
+		s.putFlags(dev, flags...)
+		m := flagMitigation(s, func() error {
+			_, err := s.Items.Kill(t.Context(), s.request(s.admin), dev, operations.Selection{All: true}, strings.Repeat("x", 1000))
+			return err
+		})
+		s.failWithoutLeader(m.send)
+		s.beforeNextCommit(func() {
+			s.apply(m.stop)
+			s.apply(m.end)
+		})
+		s.reconnect()
+		require.False(t, m.isStopped())
+		for _, flag := range flags {
+			require.False(t, s.servesOn(dev, flag.Key, "user"), flag.Key)
+		}
+		last, err := fsm.DecodeCommand(s.node.proposals[len(s.node.proposals)-1].Command)
+		require.NoError(t, err)
+		require.IsType(t, fsm.Commit{}, last, "the kill must be large enough for parts")
+	})
 }
 
 // A server that is cut off learns of an earlier unkill only after the kill has arrived.

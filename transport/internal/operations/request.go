@@ -95,10 +95,22 @@ type commandBuilder struct {
 	selectsFlags bool
 	// isMitigation is set if the command will be one. build may then be called again after the write has failed; see writer.mitigate.
 	isMitigation bool
+	// isLate is set if build leaves out the stops that have been ended in its state. The proposal must then be rejected after a further
+	// end.
+	isLate bool
 
 	// flagRevision, if not nil, receives from build the revision of the flag that its PutFlag copies. A direct write then expects that
 	// revision, so that it cannot overwrite a concurrent edit.
 	flagRevision *uint64
+}
+
+// checkedThrough returns [fsm.Proposal.CheckedThrough] for the command that was built from a state.
+func (b commandBuilder) checkedThrough(state *fsm.State) uint64 {
+	if !b.isLate || !state.SupportsLateStops() {
+		return 0
+	}
+	seq, _ := state.AuditHead()
+	return seq
 }
 
 // fixedCommand returns the commandBuilder of a request that does not depend on the state.

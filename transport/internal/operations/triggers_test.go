@@ -18,13 +18,15 @@ import (
 )
 
 // createKillTrigger creates a trigger for flags in dev, and returns a function that sends it a notification.
-func createKillTrigger(
-	f *fixture,
-	creator auth.Caller,
-	flags ...string,
-) func(alerts.Notification, ...*hoistv1.WriteOptions) (*hoistv1.FireTriggerResponse, error) {
+func createKillTrigger(f *fixture, creator auth.Caller, flags ...string) fireFunc {
+	return createTrigger(f, creator, "kill", flags...)
+}
+
+type fireFunc func(alerts.Notification, ...*hoistv1.WriteOptions) (*hoistv1.FireTriggerResponse, error)
+
+func createTrigger(f *fixture, creator auth.Caller, action string, flags ...string) fireFunc {
 	created, err := f.Tokens.Create(f.t.Context(), f.request(creator),
-		&hoistv1.CreateTokenRequest{Kind: "trg", Action: "kill", Environments: []string{"dev"}, Flags: flags})
+		&hoistv1.CreateTokenRequest{Kind: "trg", Action: action, Environments: []string{"dev"}, Flags: flags})
 	require.NoError(f.t, err)
 	return func(n alerts.Notification, options ...*hoistv1.WriteOptions) (*hoistv1.FireTriggerResponse, error) {
 		token, err := f.Triggers.Token(http.Header{"Authorization": {"Bearer " + created.GetSecret()}})

@@ -8,11 +8,14 @@ import (
 	"net/http/httptest"
 	"net/http/httputil"
 	"net/url"
+	"path"
 	"path/filepath"
+	"slices"
 	"strconv"
 	"strings"
 	"sync/atomic"
 	"testing"
+	"time"
 
 	"connectrpc.com/connect"
 	"github.com/stretchr/testify/require"
@@ -275,15 +278,20 @@ func TestSavedToken_NeedsEveryAddressOfAList(t *testing.T) {
 }
 
 // The proxy applies the first write, and never responds to it.
-func TestSingleAddress_HedgesKillAndDisableWithOneRequestID(t *testing.T) {
+func TestSingleAddress_HedgesMitigationsWithOneRequestID(t *testing.T) {
 	target, err := url.Parse(startDevServer(t))
 	require.NoError(t, err)
 	proxy := httputil.NewSingleHostReverseProxy(target)
-	for _, verb := range []string{"kill", "disable"} {
-		mustRun(t, "flag", "create", verb, "--enabled", "--addr", target.String())
+	mustRun(t, "flag", "create", "checkout", "--enabled", "--default", "off")
+	mustRun(t, "rollout", "start", "checkout", "--no-analysis")
+	for _, line := range []string{"rollout pause", "rollout abort", "flag kill", "flag disable"} {
 		var hung atomic.Bool
 		applied := make(chan struct{})
 		balancer := startMockServer(t, func(w http.ResponseWriter, r *http.Request) {
+			if !slices.Contains([]string{"Move", "Kill", "SetEnabled"}, path.Base(r.URL.Path)) {
+				proxy.ServeHTTP(w, r)
+				return
+			}
 			if hung.Swap(true) {
 				<-applied
 				proxy.ServeHTTP(w, r)
@@ -293,8 +301,32 @@ func TestSingleAddress_HedgesKillAndDisableWithOneRequestID(t *testing.T) {
 			close(applied)
 			<-r.Context().Done()
 		})
-		require.Contains(t, mustRun(t, "flag", verb, verb, "-o", "json", "--addr", balancer), `"replayed": true`)
+		require.Contains(t, mustRun(t, append(strings.Fields(line), "checkout", "-o", "json", "--addr", balancer)...), `"replayed": true`)
 	}
+}
+
+// The first address never responds. The second does not respond to the second list, which needs a leader.
+func TestAddressList_PauseDoesNotWaitForSilentServersToFindItsRollout(t *testing.T) {
+	target, err := url.Parse(startDevServer(t))
+	require.NoError(t, err)
+	mustRun(t, "flag", "create", "checkout", "--enabled", "--default", "off")
+	mustRun(t, "rollout", "start", "checkout", "--no-analysis")
+	proxy := httputil.NewSingleHostReverseProxy(target)
+	hang := func(_ http.ResponseWriter, r *http.Request) {
+		_, _ = io.Copy(io.Discard, r.Body) // only then does the server notice that the caller has left
+		<-r.Context().Done()
+	}
+	var lists atomic.Int32
+	leaderless := startMockServer(t, func(w http.ResponseWriter, r *http.Request) {
+		if path.Base(r.URL.Path) == "List" && lists.Add(1) > 1 {
+			hang(w, r)
+			return
+		}
+		proxy.ServeHTTP(w, r)
+	})
+	began := time.Now()
+	require.Contains(t, mustRun(t, "rollout", "pause", "checkout", "--addr", startMockServer(t, hang)+","+leaderless), "paused")
+	require.Less(t, time.Since(began), 10*time.Second, "a lookup has waited for its timeout")
 }
 
 func TestAddressList_SkipsAndNamesServerThatRejectsToken(t *testing.T) {

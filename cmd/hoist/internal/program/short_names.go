@@ -28,6 +28,9 @@ type idFinder func(ctx context.Context, n *remote.Node, name string) []string
 // minIDPart is the length of the shortest part of an ID. A shorter one could match by accident.
 const minIDPart = 4
 
+// mitigationLookupTime is how long a pause or an abort waits for the leader to confirm the rollouts of a flag.
+const mitigationLookupTime = time.Second
+
 // addShortNames makes c and its subcommands replace short names by IDs before they run.
 func addShortNames(a *command.App, c *cobra.Command) {
 	for _, child := range c.Commands() {
@@ -54,6 +57,7 @@ func addShortNames(a *command.App, c *cobra.Command) {
 	c.RunE = func(cmd *cobra.Command, args []string) (err error) {
 		if find != nil && len(args) > 0 {
 			args = slices.Clone(args)
+			a.Target.PreparesMitigation = cmd.Parent().Name() == "rollout" && remote.StopsRollout(cmd.Name())
 			if args[0], err = resolveID(cmd.Context(), a, find, args[0]); err != nil {
 				return err
 			}
@@ -104,6 +108,11 @@ func findRollouts(ctx context.Context, n *remote.Node, flag string) (ids []strin
 	}
 	// A server that lags could name an earlier rollout. Without a quorum the local list must do, and the command warns if it is stale.
 	request.Read = &hoistv1.ReadOptions{Consistency: hoistv1.Consistency_CONSISTENCY_LINEARIZABLE}
+	if n.PreparesMitigation { // only the write can hasten an election, so it must not wait for one
+		var cancel context.CancelFunc
+		ctx, cancel = context.WithTimeout(ctx, mitigationLookupTime)
+		defer cancel()
+	}
 	if current, err := n.Rollouts.List(ctx, request); err == nil && len(current.GetRollouts()) > 0 {
 		list = current
 	}

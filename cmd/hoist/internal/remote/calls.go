@@ -19,7 +19,9 @@ import (
 
 	"github.com/hoistflags/hoist/cmd/hoist/internal/failure"
 	"github.com/hoistflags/hoist/fsm"
+	"github.com/hoistflags/hoist/fsm/model"
 	hoistv1 "github.com/hoistflags/hoist/transport/api/hoist/v1"
+	"github.com/hoistflags/hoist/transport/api/hoist/v1/hoistv1connect"
 	"github.com/hoistflags/hoist/transport/auth"
 )
 
@@ -52,7 +54,7 @@ type calls struct {
 	onStale      func(addr string, age time.Duration)
 	onCall       func() (done func())
 	linearizable atomic.Bool // see Target.Linearizable
-	afterKill    atomic.Bool // the last write was a kill or a disable
+	hedgesReads  atomic.Bool // the reads prepare a mitigation, or the last write was one
 	warned       atomic.Bool // onStale was called, and no current response has arrived since
 }
 
@@ -88,29 +90,41 @@ func (c *calls) WrapUnary(next connect.UnaryFunc) connect.UnaryFunc {
 			return nil, err
 		}
 		c.linearizable.Store(false) // the write is done: losing the quorum now must not make the command fail
-		c.afterKill.Store(policy.hedged)
+		c.hedgesReads.Store(policy.hedged)
 		return *response.Load(), nil
 	}
 }
 
-// policyOf hedges kills and disables, and the reads that report their result. Other calls may be slow because they are large, and a
-// second copy would make them slower.
+// policyOf hedges mitigations, and the reads that prepare them or report their result. Other calls may be slow because they are large, and
+// a second copy would make them slower.
 func (c *calls) policyOf(request connect.AnyRequest) callPolicy {
 	kind := kindOf(request)
 	if kind == readCall {
-		return callPolicy{kind: kind, needsLeader: c.linearizable.Load(), hedged: c.afterKill.Load()}
+		return callPolicy{kind: kind, needsLeader: c.linearizable.Load(), hedged: c.hedgesReads.Load()}
 	}
-	return callPolicy{kind: kind, needsLeader: kind == idempotentWrite, hedged: kind == idempotentWrite && isKillOrDisable(request.Any())}
+	return callPolicy{kind: kind, needsLeader: kind == idempotentWrite, hedged: kind == idempotentWrite && isMitigation(request)}
 }
 
-func isKillOrDisable(message any) bool {
-	switch m := message.(type) {
+// isMitigation reports whether a request is a kill, a disable, a pause or an abort.
+func isMitigation(request connect.AnyRequest) bool {
+	switch m := request.Any().(type) {
 	case *hoistv1.KillRequest, *hoistv1.KillRolloutsRequest:
 		return true
 	case *hoistv1.SetEnabledRequest:
 		return !m.GetEnabled()
+	case *hoistv1.MoveRolloutRequest:
+		return StopsRollout(m.GetMove())
+	case *hoistv1.MoveExperimentRequest:
+		return m.GetMove() == string(model.ExperimentPause)
+	case *hoistv1.ScheduleRequest:
+		return request.Spec().Procedure == hoistv1connect.ScheduleServicePauseProcedure
 	}
 	return false
+}
+
+// StopsRollout reports whether an action on a rollout is a mitigation.
+func StopsRollout(action string) bool {
+	return action == string(model.RolloutActionPause) || action == string(model.RolloutActionAbort)
 }
 
 // withRequestCopies makes a call safe for concurrent use. Connect modifies a request and its headers while it sends the message.
@@ -143,6 +157,8 @@ func (c *calls) read(
 	if c.linearizable.Load() {
 		requireLinearizable(request.Any())
 	}
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
 	var best *readResult
 	var mu sync.Mutex // guards best while attempts run
 	err := c.pool.try(ctx, policy, func(ctx context.Context) error {
@@ -156,10 +172,13 @@ func (c *calls) read(
 		if best == nil || got.age < best.age {
 			best = &got
 		}
-		if got.age > StaleAfter {
-			return errStale
+		if got.age <= StaleAfter {
+			return nil
 		}
-		return nil
+		if policy.hedged { // every other server gets its turn, but a silent one must not delay a mitigation
+			time.AfterFunc(time.Duration(max(len(c.pool.servers), connectionsPerRound))*hedgeDelay, cancel)
+		}
+		return errStale
 	})
 	if best == nil {
 		return nil, err

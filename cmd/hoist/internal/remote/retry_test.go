@@ -91,3 +91,25 @@ func TestPool_RetriesWrites(t *testing.T) {
 		})
 	}
 }
+
+// The first server is stale, and the others respond after a delay.
+func TestHedgedRead_WaitsOnlyBrieflyForACurrentServer(t *testing.T) {
+	for others, want := range map[string]struct {
+		isStale bool
+		took    time.Duration
+	}{"ok/100ms": {false, 100 * time.Millisecond}, "ok/1h": {true, 3 * hedgeDelay}} {
+		synctest.Test(t, func(t *testing.T) {
+			c, began := &calls{pool: &pool{servers: make([]server, 3)}}, time.Now()
+			list := func(ctx context.Context, _ connect.AnyRequest) (connect.AnyResponse, error) {
+				if ctx.Value(attempt{}).(attempt).index == 0 {
+					return connect.NewResponse(&hoistv1.ListRolloutsResponse{Position: &hoistv1.Position{AgeMs: 60_000}}), nil
+				}
+				return connect.NewResponse(&hoistv1.ListRolloutsResponse{}), respond(ctx, others)
+			}
+			got, err := c.read(t.Context(), callPolicy{kind: readCall, hedged: true}, list, nil)
+			require.NoError(t, err)
+			require.Equal(t, want.isStale, IsStale(got.Any()))
+			require.Equal(t, want.took, time.Since(began))
+		})
+	}
+}

@@ -98,14 +98,15 @@ func (b *readBatch) readIndexWithRetry(ctx context.Context) (uint64, error) {
 		if err == nil {
 			return round.index, nil
 		}
+		const unaffected = "; local reads and evaluations keep working" // the CLI's hint has that too
 		if ctx.Err() != nil && time.Since(start) > cutOffWait+leaderContactTimeout && b.node.electionPending() {
 			return 0, &model.Error{Kind: model.KindNotLeader, Op: "read index", Err: err,
-				Detail: "the servers are electing a leader: retry in a moment; local reads and evaluations keep working"}
+				Detail: "the servers are electing a leader: retry in a moment" + unaffected, Boilerplate: []string{unaffected}}
 		}
 		if ctx.Err() != nil || b.node.closing.Load() || b.node.leaderWaitOver(start, start) {
 			return 0, &model.Error{Kind: model.KindNoQuorum, Op: "read index", Err: err,
-				Detail: "server " + b.node.cfg.NodeName + " sees no leader that could confirm that its state is current; " +
-					"local reads and evaluations keep working"}
+				Detail:      "server " + b.node.cfg.NodeName + " sees no leader that could confirm that its state is current" + unaffected,
+				Boilerplate: []string{unaffected}}
 		}
 		select {
 		case <-changed:

@@ -31,7 +31,7 @@ func declaredStateVersions(t *testing.T) map[string]int {
 }
 
 func TestStateVersions_MatchDesignTable(t *testing.T) {
-	design, err := os.ReadFile("DESIGN.md")
+	design, err := os.ReadFile("design/state-versions.md")
 	require.NoError(t, err)
 	_, table, found := strings.Cut(string(design), "| Version | Status | Area | Gates | What depends on them |\n|---|---|---|---|---|\n")
 	require.True(t, found)

@@ -208,7 +208,7 @@ func TestReviewedBinding_EndsNoHold(t *testing.T) {
 		p.requireDirect("flags:\n", ramp+"flags:\n")
 		p.requireDirect("weight: 50%", "weight: 60%")
 		mustRunLine(t, "flag kill polls --reason incident")
-		hoisttest.WaitFor(t, "the hold", isHeld(t, "flag schedule list polls"))
+		waitForOutput(t, `schedule\.hold`, "audit", "list") // a list of schedules shows the hold before it is stored
 		p.requireDirect("key: polls,", "key: polls, description: Polls,")
 		p.requireRequest("weight: 60%", "weight: 70%")
 		p.replace("weight: 70%", "weight: 50%")

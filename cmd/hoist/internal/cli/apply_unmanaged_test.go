@@ -71,7 +71,7 @@ func TestUnmanagedKeys_AreNeverDrift(t *testing.T) {
 	require.Contains(t, mustRun(t, "flag", "get", "polls", "-o", "json"), "2099")
 
 	mustRun(t, "export", "-f", f.folder())
-	require.NotRegexp(t, "globex|2099", f.text())
+	require.NotRegexp(t, "globex|2099-01-01", f.text()) // the random epoch in the file can contain the year
 	require.NotContains(t, mustRunWithStderr(t, "omits the unmanaged keys of segment beta", "export").Stdout, "globex")
 }
 

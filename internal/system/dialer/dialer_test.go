@@ -6,12 +6,18 @@ import (
 	"slices"
 	"syscall"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/stretchr/testify/require"
 )
 
+// Virtual time stands still during a connection attempt, so a busy machine cannot let the next address overtake it.
 func TestDialer_BeginsEachConnectionAtTheNextAddress(t *testing.T) {
+	synctest.Test(t, requireTurnsAndFallback)
+}
+
+func requireTurnsAndFallback(t *testing.T) {
 	listener, err := net.Listen("tcp", "127.0.0.1:0")
 	require.NoError(t, err)
 	defer listener.Close()

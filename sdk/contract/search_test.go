@@ -26,10 +26,13 @@ const attemptTimeout = 5 * time.Second
 
 // requireAttemptLimit silences the client's stream, and checks that a server that hangs gets no more attempts at a time than the limit.
 func (s *scenario) requireAttemptLimit(c *client, busy *faultProxy, limit int) {
-	began, earlier := time.Now(), len(busy.streamRequests())
+	countAttempts := func() int { // an attempt of the client's start has no epoch, and can arrive at any time
+		return len(slices.DeleteFunc(busy.streamRequests(), func(r *hoistv1.FollowRequest) bool { return r.GetEpoch() == "" }))
+	}
+	began, earlier := time.Now(), countAttempts()
 	s.proxy.silenceAfterNextMark()
 	s.proxy.injectFaults(faults{editFrame: dropFrames, onlyProcedure: "Follow", respond: neverRespond})
-	busy.waitForStreamRequestAtIndex(earlier + limit)
+	waitFor(s, "an attempt above the limit", func() bool { return countAttempts() > earlier+limit })
 	require.GreaterOrEqual(s, time.Since(began), attemptTimeout, "one more attempt must wait until the first has ended")
 
 	busy.clearFaults()
@@ -40,7 +43,6 @@ func (s *scenario) requireAttemptLimit(c *client, busy *faultProxy, limit int) {
 func TestSearch_AddressOfListHasOneAttempt(t *testing.T) {
 	forEachInProcessSDK(t, func(s *scenario) {
 		c, other := s.startWithSecondAddress()
-		s.proxy.waitForMarks(2) // an attempt of the start has arrived by now
 		s.requireAttemptLimit(c, other, 1)
 	})
 }

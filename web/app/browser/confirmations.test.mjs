@@ -112,7 +112,10 @@ async function cancelRequestOfTwoFlags(call) {
 }
 
 async function startWindow(call) {
-  const id = await createSchedule(call, { start: new Date(Date.now() + 2000).toISOString(), end: "2099-03-01T06:00:00Z" });
+  const id = await eventually("a schedule for the next second", () => {
+    const window = { start: new Date(Date.now() + 1000).toISOString(), end: "2099-03-01T06:00:00Z" };
+    return createSchedule(call, window).catch(() => false); // a slow machine may miss the time
+  });
   await eventually("the start", async () => (await call("ScheduleService/Get", { id })).status === "active");
   return id;
 }

@@ -102,12 +102,12 @@ test("view as user: keeps the value of a config short", async (t) => {
 
 test("restore: does not promise a target whose end date has passed", async (t) => {
   const hoist = await start(t, [flag("chat", dark)]);
-  const trial = {
-    ...dark,
-    rules: [rule("targets-on", "targetingKey", "in", ["acme"])],
-    until: { acme: new Date(Date.now() + 2000).toISOString() },
-  };
-  await hoist.call("FlagService/Put", { flag: flag("chat", trial) });
+  const trial = { ...dark, rules: [rule("targets-on", "targetingKey", "in", ["acme"])] };
+  await eventually("a target that ends soon", async () => {
+    const until = { acme: new Date(Date.now() + 2000).toISOString() };
+    const { state } = await hoist.call("FlagService/Put", { flag: flag("chat", { ...trial, until }) });
+    return state.flag.until?.acme; // a slow machine may miss the time, and the write then leaves the target out
+  });
   await eventually("the end date", async () => (await hoist.evaluateVariant("chat", { targetingKey: "acme" })) === "off");
   const page = await open(t, hoist, "env=dev&flag=chat&tab=history");
   await button(page, "Restore").first().click();

@@ -1,1 +1,1 @@
-import"./chunk-APAAW2RJ.js";
+import"./chunk-5ESWVJF4.js";

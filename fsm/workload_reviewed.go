@@ -68,6 +68,10 @@ func (d policyDraft) checkKeptHolds(c Command) error {
 		return nil
 	}
 	for _, t := range d.edits {
+		// The verdict may hold a schedule that this apply has edited or removed.
+		if !d.inFork && len(t.oldOverrides) > 0 && t.overridesChanged() && d.state.nodesAwaitingVerdict(d.before)[t.node] {
+			return pendingStopsError(c)
+		}
 		for _, old := range selectOverrides(t.oldOverrides, isHalted) {
 			isKept := func(x model.Override) bool {
 				return x.Owner == old.Owner && isHalted(x) && x.Schedule.Equal(old.Schedule)

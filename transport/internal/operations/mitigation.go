@@ -129,11 +129,14 @@ func (wr *writer) logMitigation(req Request, m *lateMitigation, err error) {
 	if len(m.leftOut) > 0 {
 		logger = logger.With("left_out", listKeys(m.leftOut))
 	}
-	if err != nil {
+	switch {
+	case errors.Is(err, errStopEnded): // nobody should repeat it
+		logger.Info("dropped a kill, pause or abort that a later write has ended")
+	case err != nil:
 		logger.Error("gave up on a kill, pause or abort", "error", err)
-		return
+	default:
+		logger.Info("a kill, pause or abort is in effect after a retry")
 	}
-	logger.Info("a kill, pause or abort is in effect after a retry")
 }
 
 // describe names the mitigation, such as "flag.kill checkout in production".

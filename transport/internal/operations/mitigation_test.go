@@ -254,6 +254,7 @@ func TestMitigation_NeverUndoesALaterEndOfItsStop(t *testing.T) {
 				s.reconnect()
 				require.False(t, m.isStopped())
 				require.Regexp(t, `left_out=(pay|new)\b`, s.log.String())
+				require.NotContains(t, s.log.String(), "gave up")
 			})
 		})
 	}

@@ -130,7 +130,7 @@ func (wr *writer) logMitigation(req Request, m *lateMitigation, err error) {
 		logger = logger.With("left_out", listKeys(m.leftOut))
 	}
 	switch {
-	case errors.Is(err, errStopEnded): // nobody should repeat it
+	case errors.Is(err, errStopEnded): // an error would make an operator repeat it
 		logger.Info("dropped a kill, pause or abort that a later write has ended")
 	case err != nil:
 		logger.Error("gave up on a kill, pause or abort", "error", err)

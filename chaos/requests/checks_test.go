@@ -3,7 +3,6 @@ package requests
 import (
 	"cmp"
 	"maps"
-	"regexp"
 	"slices"
 	"strings"
 )
@@ -130,8 +129,6 @@ type prediction struct {
 	text    string
 }
 
-var willNotRun = regexp.MustCompile("`([^`]+)` will not run")
-
 func (e *episode) readForecast() forecast {
 	f := forecast{served: map[slot]map[probe]evaluation{}}
 	for at := slot(1); at <= lastSlot; at++ {
@@ -144,8 +141,8 @@ func (e *episode) readForecast() forecast {
 		if len(r.Blockers) > 0 {
 			f.notApplied = append(f.notApplied, prediction{request: r, text: r.Blockers[0].Message})
 		}
-		for _, match := range willNotRun.FindAllStringSubmatch(r.Effect.Summary, -1) {
-			for _, other := range e.findRequests(func(other *request) bool { return match[1] == other.ID || match[1] == other.name }) {
+		for _, id := range r.Effect.StoppedRequests {
+			for _, other := range e.findRequests(func(other *request) bool { return other.ID == id }) {
 				f.notApplied = append(f.notApplied, prediction{request: other, source: r, text: r.Effect.Summary})
 			}
 		}

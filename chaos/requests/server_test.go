@@ -156,7 +156,10 @@ type storedRequest struct {
 	ScheduledAt       time.Time
 	ExecutedRevision  uint64 `json:",string"`
 	Blockers          []struct{ Message string }
-	Effect            struct{ Summary string }
+	Effect            struct {
+		Summary         string
+		StoppedRequests []string
+	}
 }
 
 type evaluation struct {

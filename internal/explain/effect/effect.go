@@ -110,6 +110,7 @@ func Describe(state *fsm.State, write *fsm.WriteEffect, options Options) *Effect
 	slices.SortStableFunc(affected, func(x, y fsm.AffectedFlag) int { return b.rank(x) - b.rank(y) })
 	sizes := map[string]float64{} // of the written flags, by node
 	var shared, gaps []string     // as in flagEffect
+	var stopped []*fsm.Change
 	hasUnknown := false
 	for i, a := range affected {
 		isLate := i >= maxListed && !options.Deadline.IsZero() && time.Now().After(options.Deadline)
@@ -140,10 +141,13 @@ func Describe(state *fsm.State, write *fsm.WriteEffect, options Options) *Effect
 		if len(f.Routes) > 0 {
 			f.notes = append(f.notes, routeNote(write, a.Key, f.Routes))
 		}
-		f.Sentence = joinSentences(slices.Concat([]string{format.sentences(f.Rows)}, f.notes, found.notes, found.gaps))
+		f.Sentence = joinSentences(
+			slices.Concat([]string{format.sentences(f.Rows)}, f.notes, stoppedNotes(found.stopped), found.notes, found.gaps))
 		e.Flags, shared, gaps = append(e.Flags, f), append(shared, found.notes...), append(gaps, found.gaps...)
-		for _, id := range found.stopped {
-			e.StoppedRequests = appendOnce(e.StoppedRequests, id)
+		for _, c := range found.stopped {
+			if !slices.Contains(e.StoppedRequests, c.ID) {
+				e.StoppedRequests, stopped = append(e.StoppedRequests, c.ID), append(stopped, c)
+			}
 		}
 	}
 	followers := future.foldFollowers(e.Flags)
@@ -157,7 +161,7 @@ func Describe(state *fsm.State, write *fsm.WriteEffect, options Options) *Effect
 		notes = without(append(notes, replacedMembersText(write)), []string{""})
 	}
 	e.Complete = len(gaps) == 0 && !hasUnknown
-	e.summarize(format, slices.Concat(notes, without(slices.Concat(shared, gaps), nil)), complete && len(notes) == 0)
+	e.summarize(format, slices.Concat(notes, stoppedNotes(stopped), without(slices.Concat(shared, gaps), nil)), complete && len(notes) == 0)
 	if e.Summary == None && isHeld(options.Request) {
 		e.Summary = NoneIfResumed
 	}

@@ -2,6 +2,7 @@ package effect
 
 import (
 	"cmp"
+	"fmt"
 	"slices"
 	"strings"
 	"time"
@@ -16,12 +17,15 @@ const failsUnlessResolved = "The request will fail unless its conflict is resolv
 // overdueEvent replaces the start of a row whose step should have run before the write.
 const overdueEvent = "at once, because it is overdue"
 
+// maxStoppedNames limits the titles in the note about the requests that will not run.
+const maxStoppedNames = 3
+
 // flagEffect is what a write does to one flag. It is empty if no result changes, now or later.
 type flagEffect struct {
 	rows    []Row
-	notes   []string // about requests; other flags can have the same notes
-	gaps    []string // the notes about what the rows lack
-	stopped []string // the IDs of the requests that will not run
+	notes   []string      // about the proposed request; other flags can have the same notes
+	gaps    []string      // the notes about what the rows lack
+	stopped []*fsm.Change // the requests that will not run
 	stages  []Stage
 	unknown string // the note if the history lacks the flag's earlier state
 }
@@ -196,12 +200,58 @@ func (n *narrative) addPlanned(t *timeline) {
 		n.begin(rows, p)
 		for _, lost := range m.causes {
 			if lost.kind == requestRun && !lost.ran[afterSide] && len(rows) > 0 {
-				n.notes = appendOnce(n.notes, upperFirst(requestText(lost.request))+" will not run.")
-				n.stopped = append(n.stopped, lost.request.ID)
+				if n.stopped = append(n.stopped, lost.request); len(n.stopped) > 1 {
+					n.addLargestLoss(rows, p)
+				}
 			}
 		}
 	}
 	n.begin(steps, period{})
+}
+
+// addLargestLoss repeats an open row if a further request that will not run would have moved more of its users. The users keep their
+// result, so the rows would otherwise compare it only with the first step of a ramp. It keeps only the largest such step.
+func (n *narrative) addLargestLoss(rows []Row, p period) {
+	for _, r := range rows {
+		isAsLarge := func(i int) bool { return n.rows[i].sameOutcome(r) && n.rows[i].movedSize() >= r.movedSize() }
+		if slices.ContainsFunc(n.open, isAsLarge) {
+			continue
+		}
+		r.Start, r.Event, r.isRepeat = p.start, cmp.Or(r.Event, p.event), true
+		if at := slices.IndexFunc(n.open, func(i int) bool { return n.rows[i].isRepeat && n.rows[i].sameOutcome(r) }); at >= 0 {
+			n.removeOpen(at)
+		}
+		n.rows, n.open = append(n.rows, r), append(n.open, len(n.rows))
+	}
+}
+
+// removeOpen removes the row that an element of n.open refers to.
+func (n *narrative) removeOpen(at int) {
+	n.rows, n.open = slices.Delete(n.rows, n.open[at], n.open[at]+1), slices.Delete(n.open, at, at+1)
+	for i := at; i < len(n.open); i++ { // n.open is ascending
+		n.open[i]--
+	}
+}
+
+// stoppedNotes returns the note about the requests that will not run, if there are any. It names each title once.
+func stoppedNotes(requests []*fsm.Change) []string {
+	switch len(requests) {
+	case 0:
+		return nil
+	case 1:
+		return []string{upperFirst(requestText(requests[0])) + " will not run."}
+	}
+	var kinds, names []string
+	for _, c := range requests {
+		kinds = appendOnce(kinds, choose(c.Kind == fsm.ChangePromotion, "promotions", "change requests"))
+		if len(names) < maxStoppedNames {
+			names = appendOnce(names, quote(cmp.Or(c.Title, c.ID)))
+		}
+	}
+	if more := len(requests) - len(names); more > 0 {
+		names = append(names, fmt.Sprintf("%d more", more))
+	}
+	return []string{fmt.Sprintf("%d %s will not run: %s.", len(requests), joinFirst(kinds, "and"), joinFirst(names, "and"))}
 }
 
 // addContingencies adds the rows that only a contingency reveals. It combines contingencies only to prove that there is none.

@@ -31,6 +31,7 @@ type Row struct {
 	action action
 	users  string // Who with its keys, if Who only counts them
 
+	isRepeat    bool // an earlier row has the same outcome; see [narrative.addLargestLoss]
 	isTemporary bool // End is a part of the write or an end date, and not the time of another plan
 }
 
@@ -39,6 +40,14 @@ func (r Row) sameUsers(other Row) bool { return r.Who == other.Who && r.users ==
 // sameOutcome reports whether two rows give the same result to the same users.
 func (r Row) sameOutcome(other Row) bool {
 	return r.sameUsers(other) && r.After == other.After && sameNewValues(r.fields, other.fields)
+}
+
+// movedSize returns how much of the hash space gets another result among the row's users, or 0 if their earlier result varies.
+func (r Row) movedSize() uint64 {
+	if r.claim == nil || r.claim.before == nil {
+		return 0
+	}
+	return movedSize(*r.claim.before, r.claim.after)
 }
 
 // covers reports whether the row is about all users of another row.

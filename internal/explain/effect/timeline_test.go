@@ -119,6 +119,23 @@ func TestDescribe_ScheduledRequests(t *testing.T) {
 	})
 }
 
+func TestDescribe_CountsTheLostStepsOfARamp(t *testing.T) {
+	servingOnTo := func(percent int) fsm.Command {
+		return putBooleanCommand("f", fmt.Sprintf(`"enabled":true,"default":{"split":{"weights":[`+
+			`{"variant":"on","weight":%d},{"variant":"off","weight":%d}]}}`, percent*1000, (100-percent)*1000))
+	}
+	n := newNode(t)
+	n.mustApply(servingOnTo(2))
+	for step := range 15 {
+		_, err := n.scheduleRequest(march.AddDate(0, 0, step), servingOnTo(5*(step+1)))
+		require.NoError(t, err)
+	}
+	e := n.applyAndDescribe(servingOnTo(1))
+	require.Equal(t, "1 % of all users get `on` (before: 2 %). From 15 March, 05:00 UTC: 1 % of all users get `on` (before: 75 %). "+
+		"15 change requests will not run: `later` and 14 more.", e.Summary)
+	require.Len(t, e.StoppedRequests, 15)
+}
+
 func TestDescribe_RequestsThatInterfere(t *testing.T) {
 	enableF, enableG := fsm.SetEnabled{Scope: dev, Key: "f", Enabled: true}, fsm.SetEnabled{Scope: dev, Key: "g", Enabled: true}
 	editF := putBooleanCommand("f", `"description":"text",`+enabledServingOn)

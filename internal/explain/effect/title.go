@@ -50,7 +50,7 @@ func (e *Effect) Title() string {
 		return ""
 	}
 	f := written[0]
-	rows := slices.DeleteFunc(slices.Clone(f.Rows), func(r Row) bool { return r.claim == nil })
+	rows := slices.DeleteFunc(slices.Clone(f.Rows), func(r Row) bool { return r.claim == nil || r.isRepeat })
 	if len(rows) == 0 {
 		return ""
 	}

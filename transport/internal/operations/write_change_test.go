@@ -285,3 +285,21 @@ func TestScheduledWrite_KeepsTitleAndReasonApart(t *testing.T) {
 	c := f.viewChange(f.mustPut(dev, booleanFlag(t, "pay"), options).GetChangeId(), nil).Change
 	require.Equal(t, []any{"Create pay", "Sales asked", true}, []any{c.Title, c.Notes, c.Direct})
 }
+
+func TestScheduledWrite_TitleNamesTheNewDefault(t *testing.T) {
+	t.Parallel()
+	ramp := &evaluator.Serve{Split: &evaluator.Split{Weights: []evaluator.Weight{
+		{Variant: "on", Weight: 5000}, {Variant: "off", Weight: 95000},
+	}}}
+	for want, edit := range map[string]func(*evaluator.Flag){
+		"Set pay to 5% on, 95% off by default": func(flag *evaluator.Flag) { flag.Default = ramp },
+		"Set pay to on by default":             func(flag *evaluator.Flag) { flag.Default.Variant = "on" },
+		"Edit flag pay":                        func(flag *evaluator.Flag) { flag.Default, flag.Enabled = ramp, false },
+		"Edit flag new":                        func(flag *evaluator.Flag) { flag.Key = "new" },
+	} {
+		f, flag := newFixture(t), flagServing(t, "pay", "off")
+		f.putFlags(dev, flagServing(t, "pay", "off"))
+		edit(flag)
+		require.Equal(t, want, f.storedChange(f.mustPut(dev, flag, &writeOptions{StartAt: "2099-01-01T00:00:00Z"}).GetChangeId()).Title)
+	}
+}

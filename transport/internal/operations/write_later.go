@@ -3,16 +3,19 @@ package operations
 import (
 	"context"
 	"fmt"
+	"slices"
 	"strings"
 
 	"github.com/dustin/go-humanize/english"
 
 	"github.com/hoistflags/hoist/fsm"
+	"github.com/hoistflags/hoist/fsm/definitions/merge"
 	"github.com/hoistflags/hoist/fsm/model"
 	"github.com/hoistflags/hoist/internal/admission/freetext"
 	hoistv1 "github.com/hoistflags/hoist/transport/api/hoist/v1"
 	"github.com/hoistflags/hoist/transport/auth"
 	"github.com/hoistflags/hoist/transport/internal/changereview"
+	"github.com/hoistflags/hoist/transport/internal/warnings"
 )
 
 // This file handles a direct write that has a start time. It becomes a change request that needs no approval; see fsm.Change.Direct.
@@ -35,23 +38,27 @@ func isScheduledWrite(cmd fsm.Command, o *hoistv1.WriteOptions) bool {
 }
 
 // scheduledWriteTitle returns the comment of a write as a title, or else a description such as "Enable flag search".
-func scheduledWriteTitle(cmd fsm.Command, comment string) string {
+func scheduledWriteTitle(state *fsm.State, cmd fsm.Command, comment string) string {
 	if comment == "" {
-		comment = describeCommand(cmd)
+		comment = describeCommand(state, cmd)
 	}
 	title, _ := freetext.Normalize(comment, freetext.Title) // the notes keep the whole comment
 	return title
 }
 
-func describeCommand(cmd fsm.Command) string {
+func describeCommand(state *fsm.State, cmd fsm.Command) string {
 	target := fsm.TargetOf(cmd)
 	_, action, _ := strings.Cut(cmd.Verb(), ".")
 	switch c := cmd.(type) {
 	case fsm.Batch:
 		if len(c.Commands) == 1 {
-			return describeCommand(c.Commands[0])
+			return describeCommand(state, c.Commands[0])
 		}
 		return fmt.Sprintf("Make %d changes", len(c.Commands))
+	case fsm.PutFlag:
+		if changesOnlyDefault(state, c) { // the steps of a ramp differ in nothing else
+			return fmt.Sprintf("Set %s to %s by default", target.Key, warnings.DescribeServe(c.Flag.Default))
+		}
 	case fsm.StartRollout:
 		action = "roll out"
 	case fsm.EditMembers:
@@ -67,6 +74,20 @@ func describeCommand(cmd fsm.Command) string {
 		action = "edit"
 	}
 	return fmt.Sprintf("%s%s %s %s", strings.ToUpper(action[:1]), action[1:], target.Object, target.Key)
+}
+
+// changesOnlyDefault reports whether a put gives the default of a stored flag another variant or other percentages, and nothing else.
+func changesOnlyDefault(state *fsm.State, put fsm.PutFlag) bool {
+	env, exists := state.Environment(put.Tenant, put.Environment)
+	if !exists || put.Flag == nil || put.Flag.Default == nil {
+		return false
+	}
+	record, exists := env.Flag(put.Flag.Key)
+	if !exists || record.Flag().Default == nil {
+		return false
+	}
+	return warnings.DescribeServe(record.Flag().Default) != warnings.DescribeServe(put.Flag.Default) &&
+		slices.Equal(merge.ChangedFlagPaths(record.Flag(), put.Flag), []string{merge.PathDefault})
 }
 
 // unreviewedContent returns the write that a command schedules without a review, if there is one. The limits of direct writes

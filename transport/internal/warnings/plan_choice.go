@@ -3,7 +3,8 @@ package warnings
 import (
 	"context"
 	"fmt"
-	"strings"
+
+	"github.com/dustin/go-humanize/english"
 
 	"github.com/hoistflags/hoist/fsm"
 	"github.com/hoistflags/hoist/transport/internal/changereview"
@@ -39,15 +40,26 @@ func (*Checker) planChoiceWarnings(_ context.Context, w *Write) problem.List {
 	return OfKeepablePlans(w.After.KeepablePlansOf(env, c), c.KeepsPlans)
 }
 
+// planNames lists the first plans. Requests that have the same title also get their time, or their ID if they have no time.
 func planNames(plans []fsm.HeldPlan) string {
 	const maxNamed = 10
+	counts := map[string]int{}
+	for _, plan := range plans {
+		name, _ := namePlan(plan)
+		counts[name]++
+	}
 	var names []string
 	for _, plan := range plans[:min(len(plans), maxNamed)] {
 		name, _ := namePlan(plan)
+		if counts[name] > 1 && plan.Hold.DueAt != 0 {
+			name += " at " + problem.TimeText(plan.Hold.DueAt)
+		} else if counts[name] > 1 {
+			name += " (" + plan.ID + ")"
+		}
 		names = append(names, name)
 	}
 	if more := len(plans) - maxNamed; more > 0 {
 		names = append(names, fmt.Sprintf("%d more plans", more))
 	}
-	return strings.Join(names, " and ")
+	return english.WordSeries(names, "and")
 }

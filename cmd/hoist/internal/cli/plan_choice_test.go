@@ -277,3 +277,16 @@ func TestChangeApprove_EndsWithWhetherTheRequestIsInEffect(t *testing.T) {
 	outputOf(t, "env policy --approvals 2")
 	require.Equal(t, "it is not in effect: it waits for 1 more approval", lastLine(openedRequest(t, "flag set b --description two")))
 }
+
+func TestKeepPlans_TellsRequestsWithOneTitleApart(t *testing.T) {
+	t.Parallel()
+	startDevServer(t)
+	planLaunch(t)
+	outputOf(t, "flag set next --split on=10% --comment Ramp --start-at 2090-11-01T00:00Z")
+	outputOf(t, "flag set next --split on=20% --comment Ramp --start-at 2090-11-02T00:00Z")
+	mustFail(t, failure.ExitConflict,
+		`holds request "Ramp" at 2090-11-01T00:00:00Z, request "Ramp" at 2090-11-02T00:00:00Z and request "Launch";`,
+		"flag", "rule", "remove", "next", "staff")
+	require.Regexp(t, `CREATED +START\n.* Ramp .* 2090-11-0.*\n.* Ramp .* 2090-1`, mustRun(t, "change", "list", "-o", "wide"))
+	require.NotContains(t, mustRun(t, "change", "list"), "START", "a pipe has fixed columns")
+}

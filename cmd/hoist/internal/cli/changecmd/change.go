@@ -165,9 +165,7 @@ func changeListCommand(a *command.App) *cobra.Command {
 					c.GetEnvironment(), output.ActorName(c.GetAuthor()), title, c.GetKind(), output.Time(c.GetCreatedAt()),
 				})
 			}
-			if output.IsTerminal(a.Stdout) { // scripts rely on the columns in a pipe
-				addStartColumn(&v, all.GetChanges())
-			}
+			addStartColumn(&v, all.GetChanges(), output.IsTerminal(a.Stdout))
 			if open && a.ShowsTable() {
 				defer noteOpenPromotions(ctx, a, n, environment)
 			}
@@ -190,12 +188,15 @@ func noteOpenPromotions(ctx context.Context, a *command.App, n *remote.Node, env
 	}
 }
 
-// addStartColumn adds the start times before the titles, if any request has a start time.
-func addStartColumn(v *output.View, changes []*hoistv1.Change) {
-	if !slices.ContainsFunc(changes, func(c *hoistv1.Change) bool { return c.GetScheduledAt() != nil || c.GetStartAt() != nil }) {
-		return
-	}
+// addStartColumn adds the start times. At a terminal they precede the titles, if any request has a start time. Otherwise they are the last
+// column of the wide format, because scripts rely on the columns in a pipe.
+func addStartColumn(v *output.View, changes []*hoistv1.Change, isTerminal bool) {
+	hasStart := func(c *hoistv1.Change) bool { return c.GetScheduledAt() != nil || c.GetStartAt() != nil }
 	column := slices.Index(v.Header, "TITLE")
+	if !isTerminal || !slices.ContainsFunc(changes, hasStart) {
+		column = len(v.Header)
+		v.Wide++
+	}
 	v.Header = slices.Insert(v.Header, column, "START")
 	for i, c := range changes {
 		v.Rows[i] = slices.Insert(v.Rows[i], column, output.Time(cmp.Or(c.GetScheduledAt(), c.GetStartAt())))

@@ -169,3 +169,16 @@ func TestUnkill_WarnsUntilAlertHasResolved(t *testing.T) {
 		require.Equal(t, warns, strings.Contains(unkill.Body, "will not kill flag checkout again"), unkill.Body)
 	}
 }
+
+func TestTrigger_LogsItsRetryWithTheIDOfItsError(t *testing.T) {
+	n, secret := nodeWithCheckoutKillTrigger(t)
+	n.ProposeErr = &model.Error{Kind: model.KindNoQuorum, Detail: "no leader"}
+	var log bytes.Buffer
+	var failed apitest.Response
+	t.Run("until the server stops", func(t *testing.T) { // stopping waits for the retry and its log line
+		web, _ := apitest.StartServer(t, n, func(cfg *transport.Config) { cfg.Logger = slog.New(slog.NewTextHandler(&log, nil)) })
+		failed = apitest.Post(t, web.URL+"/api/v1/trigger", "{}", apitest.BearerHeader(secret)...)
+	})
+	apitest.RequireHTTPError(t, failed, http.StatusServiceUnavailable, "NO_QUORUM")
+	require.Regexp(t, fmt.Sprintf(`gave up on a kill.* idempotency_key=%s `, apitest.JSONField(t, failed.Body, "requestId")), log.String())
+}

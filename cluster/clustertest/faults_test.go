@@ -63,6 +63,7 @@ func TestNode_WithoutQuorumServesReadsAndRejectsWrites(t *testing.T) {
 		start := time.Now()
 		_, err := leader.Node().Propose(contextWithTimeout(t, 10*time.Second), putFlagProposal(t, "late"))
 		require.Equal(t, model.KindNoQuorum, errorKind(err), "%v", err)
+		require.ErrorContains(t, err, "sees no leader, so nothing was written")
 		require.ErrorContains(t, err, "another server may accept the write")
 		require.LessOrEqual(t, time.Since(start), 1400*time.Millisecond, "one election timeout and a second")
 		for _, m := range otherMembers(c, leader) {

@@ -73,6 +73,8 @@ type Call struct {
 	Body    []byte                // nil for a trigger, which reads HTTP.Body
 	Options *hoistv1.WriteOptions // nil for a read
 	State   *fsm.State            // loaded after waiting for the requested revision
+
+	IdempotencyKey string // as sent or generated; empty for a read
 }
 
 // Reply is the JSON response of a route.
@@ -133,6 +135,7 @@ func (a *Adapter) newCall(w http.ResponseWriter, r *http.Request, permission aut
 		if err != nil {
 			return nil, err
 		}
+		c.IdempotencyKey = w.Header().Get(apierror.HeaderIdempotency)
 	}
 	minimum, err := a.minRevision(r, c.Scope)
 	if err != nil {

@@ -20,6 +20,8 @@ const (
 	UnknownEnvironment = "no such environment"
 	// MemoryNeeded follows the size in the error for a request that exceeds the memory budget. Other limits use the same error codes.
 	MemoryNeeded = "MiB of memory"
+	// NothingWritten follows the cause in the error for a write that has reached no leader. A server that retries the write removes it.
+	NothingWritten = ", so nothing was written"
 	// UpgradeComplete starts a server's upgrade status if it knows of no newer cluster version.
 	UpgradeComplete = "complete:"
 )

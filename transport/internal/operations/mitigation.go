@@ -14,6 +14,7 @@ import (
 
 	"github.com/hoistflags/hoist/fsm"
 	"github.com/hoistflags/hoist/fsm/model"
+	"github.com/hoistflags/hoist/internal/format/phrase"
 	hoistv1 "github.com/hoistflags/hoist/transport/api/hoist/v1"
 	"github.com/hoistflags/hoist/transport/apierror"
 )
@@ -86,9 +87,20 @@ func (wr *writer) mitigate(ctx context.Context, req Request, builder commandBuil
 		wr.logMitigation(req, late, err)
 		return nil, err
 	}
-	failed.Err = withMoreDetail(failed.Err,
-		fmt.Sprintf("this server keeps trying for %.0f s, so check the result afterwards", mitigationTime.Seconds()))
+	failed.Err = announceRetries(failed.Err)
 	return nil, failed
+}
+
+// announceRetries returns the error of a first attempt with the statement that the server keeps trying, and without the opposite one.
+func announceRetries(err error) error {
+	known := apierror.From(err)
+	if known == nil {
+		return err
+	}
+	retried := *known
+	retried.Detail = strings.Replace(known.Detail, phrase.NothingWritten, "", 1)
+	return withMoreDetail(&retried,
+		fmt.Sprintf("this server keeps trying for %.0f s, so check the result afterwards", mitigationTime.Seconds()))
 }
 
 // retryMitigation repeats a write until it has a final result, or until ctx ends.
@@ -126,6 +138,9 @@ func mayPass(err error) bool {
 func (wr *writer) logMitigation(req Request, m *lateMitigation, err error) {
 	logger := wr.logger.With("write", m.describe(wr.store.State()), "actor", req.Caller.Actor.ID,
 		"tenant", req.Caller.Tenant, "request_id", req.Options.GetRequestId())
+	if req.IdempotencyKey != "" {
+		logger = logger.With("idempotency_key", req.IdempotencyKey)
+	}
 	if len(m.leftOut) > 0 {
 		logger = logger.With("left_out", listKeys(m.leftOut))
 	}

@@ -18,6 +18,7 @@ import (
 	"github.com/hoistflags/hoist/evaluator"
 	"github.com/hoistflags/hoist/fsm"
 	"github.com/hoistflags/hoist/fsm/model"
+	"github.com/hoistflags/hoist/internal/format/phrase"
 	hoistv1 "github.com/hoistflags/hoist/transport/api/hoist/v1"
 	"github.com/hoistflags/hoist/transport/internal/alerts"
 	"github.com/hoistflags/hoist/transport/internal/operations"
@@ -57,7 +58,7 @@ func withCutOffServerAtVersion(t *testing.T, version int, test func(t *testing.T
 		})
 		s.node.readIndex = func() error {
 			if s.isCutOff.Load() {
-				return &model.Error{Kind: model.KindNoQuorum, Detail: "no leader"}
+				return &model.Error{Kind: model.KindNoQuorum, Detail: "no leader" + phrase.NothingWritten}
 			}
 			return nil
 		}
@@ -76,7 +77,7 @@ func withCutOffServerAtVersion(t *testing.T, version int, test func(t *testing.T
 // failWithoutLeader sends a write while the server is cut off, and leaves it so.
 func (s *cutOffServer) failWithoutLeader(write func() error) {
 	s.isCutOff.Store(true)
-	requireRejected(s.t, write(), model.KindNoQuorum, "keeps trying for 30 s")
+	requireRejected(s.t, write(), model.KindNoQuorum, "no leader; this server keeps trying for 30 s")
 	s.wait(10 * time.Second)
 }
 

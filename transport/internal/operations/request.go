@@ -20,6 +20,8 @@ type Request struct {
 	Options   *hoistv1.WriteOptions // may be nil
 	MustExist bool                  // a put of a flag or segment fails instead of creating it
 
+	IdempotencyKey string // of a REST write, whose caller knows only this key and not the request ID that is derived from it
+
 	KnowsDisabledRules bool // the client knows Rule.Disabled, so a put of a flag without that field enables the rule on purpose
 
 	CopiesMissing bool // a put has the stored `missing` only because it edits a copy; see fsm.Environment.CompleteSplits

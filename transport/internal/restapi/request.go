@@ -42,6 +42,7 @@ func newRequest(c *rest.Call) operations.Request {
 	}
 	req := operations.NewRequest(c.Caller, c.Options, append(texts, query.Encode())...)
 	req.MustExist = r.Method == http.MethodPut && r.Header.Get("If-Match") == "*"
+	req.IdempotencyKey = c.IdempotencyKey
 	return req
 }
 

@@ -123,3 +123,17 @@ func TestTokenRevoke_PrintsCommandThatRevokesCreatedTokens(t *testing.T) {
 		mustFail(t, failure.ExitDenied, "revoked", "flag", "list", "--token", created[i])
 	}
 }
+
+func TestToken_KindAndRoleHaveTheirOwnColumns(t *testing.T) {
+	t.Parallel()
+	startDevServer(t)
+	mustRun(t, "flag", "create", "checkout")
+	mustRun(t, "token", "create", "--kind", "trigger", "--action", "kill", "--flag", "checkout", "-e", "dev")
+	mustRunWithStderr(t, "(kind admin, role editor, scope owner:shop)",
+		"token", "create", "--kind", "admin", "--role", "editor", "--scope", "owner:shop", "--owner", "ann")
+	list := mustRun(t, "token", "list")
+	require.Regexp(t, `^ID +KIND +ROLE +FOR `, list)
+	require.Regexp(t, ` admin +editor, scope owner:shop +every environment`, list)
+	require.Regexp(t, ` trigger, kill checkout +- +dev `, list)
+	require.Regexp(t, `^USER +KIND +ROLE +FOR .*\nadmin +admin +admin +every tenant`, mustRun(t, "whoami"))
+}

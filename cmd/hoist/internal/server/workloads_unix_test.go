@@ -269,7 +269,7 @@ func TestWorkloads_ReloadKeepsSigningKeys(t *testing.T) {
 
 func TestWorkloads_AccessReview(t *testing.T) {
 	s := startWorkloadServer(t, "role: editor\n        environments: [production]", "role: admin")
-	require.Regexp(t, `admin, role admin .*workload:shop-deploy .*never +- .*repository_id=74`, s.runAsAdmin("token", "list"))
+	require.Regexp(t, `admin +admin .*workload:shop-deploy .*never +- .*repository_id=74`, s.runAsAdmin("token", "list"))
 
 	hoisttest.Setenv(t, "HOIST_GITHUB_AUDIENCE", "")
 	hoisttest.Setenv(t, "HOIST_ID_TOKEN", s.github.Token(issuertest.GitHub(), issuertest.Claims{"sha": "9fceb02"}))

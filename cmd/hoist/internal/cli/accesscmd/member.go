@@ -151,10 +151,11 @@ func printOffboardReport(a *command.App, r *hoistv1.OffboardReport, dryRun bool)
 		}
 		var rows [][]string
 		for _, t := range list {
-			rows = append(rows, []string{t.GetId(), kindAndRole(t), tokenScopeText(t), t.GetOwner(), t.GetName()})
+			kind, role := kindAndRole(t)
+			rows = append(rows, []string{t.GetId(), kind, role, tokenScopeText(t), t.GetOwner(), t.GetName()})
 		}
 		line("\n%s", title)
-		output.Table(a.Stdout, []string{"ID", "KIND", "FOR", "OWNER", "NAME"}, rows)
+		output.Table(a.Stdout, []string{"ID", "KIND", "ROLE", "FOR", "OWNER", "NAME"}, rows)
 	}
 	items := func(title string, list []*hoistv1.PendingItem) {
 		if len(list) == 0 {

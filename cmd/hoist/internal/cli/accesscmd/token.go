@@ -117,8 +117,11 @@ func showSecret(a *command.App, created *hoistv1.TokenSecret) error {
 	if t.GetExpires() != nil {
 		validity += " until " + output.Time(t.GetExpires())
 	}
-	a.Notef("created token %s (%s) for %s, valid in %s; its secret cannot be read again",
-		t.GetId(), kindAndRole(t), t.GetOwner(), validity)
+	kind, role := kindAndRole(t)
+	if t.GetRole() != "" {
+		kind = "kind " + kind + ", role " + role
+	}
+	a.Notef("created token %s (%s) for %s, valid in %s; its secret cannot be read again", t.GetId(), kind, t.GetOwner(), validity)
 	fmt.Fprintln(a.Stdout, created.GetSecret())
 	if t.GetAction() != "" {
 		a.Notef("POST alerts to %s on a server, with the token in the Authorization header or as ?token=", rest.TriggerPath)
@@ -136,11 +139,17 @@ func parseTokenKind(name string) (short string, known bool) {
 	return name, false
 }
 
-func kindAndRole(t *hoistv1.Token) string {
-	text := model.TokenKind(t.GetKind()).DisplayName()
-	if t.GetRole() != "" {
-		text += ", role " + t.GetRole()
+// kindAndRole returns the cells KIND and ROLE of a token. The details of its permissions follow its role, or its kind if it has no role.
+func kindAndRole(t *hoistv1.Token) (kind, role string) {
+	kind = model.TokenKind(t.GetKind()).DisplayName()
+	if t.GetRole() == "" {
+		return kind + permissionDetails(t), "-"
 	}
+	return kind, t.GetRole() + permissionDetails(t)
+}
+
+// permissionDetails returns what limits or extends the permissions of a token. Each part starts with a comma.
+func permissionDetails(t *hoistv1.Token) (text string) {
 	if t.GetReviewed() {
 		text += ", reviewed"
 	}
@@ -364,8 +373,9 @@ func claimsText(t *hoistv1.Token) string {
 func tokenView(message proto.Message, list []*hoistv1.Token) output.View {
 	v := output.View{
 		Message: message,
-		Header:  []string{"ID", "KIND", "FOR", "OWNER", "NAME", "EXPIRES", "LAST USED", "CLAIMS", "CREATED", "BY", "GROUPS", "ISSUER"},
-		Wide:    5,
+		Header: []string{"ID", "KIND", "ROLE", "FOR", "OWNER", "NAME", "EXPIRES", "LAST USED",
+			"CLAIMS", "CREATED", "BY", "GROUPS", "ISSUER"},
+		Wide: 5,
 	}
 	if slices.ContainsFunc(list, func(t *hoistv1.Token) bool { return len(t.GetClaims()) > 0 }) {
 		v.Wide--
@@ -379,7 +389,8 @@ func tokenView(message proto.Message, list []*hoistv1.Token) output.View {
 			expiry = t.GetExpires().AsTime().Format(time.RFC3339)
 		}
 		v.Names = append(v.Names, t.GetId())
-		v.Rows = append(v.Rows, []string{t.GetId(), kindAndRole(t), tokenScopeText(t), t.GetOwner(), t.GetName(), expiry,
+		kind, role := kindAndRole(t)
+		v.Rows = append(v.Rows, []string{t.GetId(), kind, role, tokenScopeText(t), t.GetOwner(), t.GetName(), expiry,
 			output.Time(t.GetLastUsed()), claimsText(t),
 			t.GetCreatedAt().AsTime().Format(time.RFC3339), cmp.Or(t.GetCreatedBy().GetId(),
 				t.GetCreatedBy().GetKind()), strings.Join(t.GetGroups(), ","), t.GetIssuer()})

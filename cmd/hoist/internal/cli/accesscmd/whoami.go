@@ -30,14 +30,15 @@ func showCaller(ctx context.Context, a *command.App, n *remote.Node) error {
 		return err
 	}
 	name := output.ActorName(self.GetActor())
-	row := []string{name, "authentication is disabled", "", "", ""}
+	row := []string{name, "authentication is disabled", "", "", "", ""}
 	if t := self.GetToken(); t != nil {
-		row = []string{name, kindAndRole(t), tokenScopeText(t), t.GetId(), "never"}
+		kind, role := kindAndRole(t)
+		row = []string{name, kind, role, tokenScopeText(t), t.GetId(), "never"}
 		if t.GetExpires() != nil {
 			row[len(row)-1] = output.Time(t.GetExpires())
 		}
 	}
 	return a.Show(output.View{
-		Message: self, Header: []string{"USER", "KIND", "FOR", "TOKEN", "EXPIRES"}, Names: []string{name}, Rows: [][]string{row},
+		Message: self, Header: []string{"USER", "KIND", "ROLE", "FOR", "TOKEN", "EXPIRES"}, Names: []string{name}, Rows: [][]string{row},
 	})
 }

@@ -54,7 +54,7 @@ var soloCases = map[string][]soloCase{
 			action: "flag set live --default off --comment why",
 		},
 	},
-	"Start or retry a rollout that has an analysis, with any config value or `--supersede`; start an experiment": {
+	"Start or retry a rollout that metrics check, even with a new config value or `--supersede`; start an experiment": {
 		{action: "rollout start -f HELD_PLAN"},
 		{setup: createConfig + ";" + storeTemplate, action: "rollout start limit --value 777"},
 		{approved: startHeldRollout, action: "rollout start -f TIMED_PLAN --supersede"},

@@ -1,6 +1,7 @@
 package storage
 
 import (
+	"runtime"
 	"sync"
 	"time"
 )
@@ -25,6 +26,7 @@ func startWatchdog(onTimeout func()) *watchdog {
 }
 
 func (w *watchdog) tick() {
+	runtime.Gosched() // a timer overtakes the goroutines that wait for the CPU, and the watched write may be one of them
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	if w.ticks == 0 {

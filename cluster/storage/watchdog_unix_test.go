@@ -7,7 +7,9 @@ import (
 	"fmt"
 	"os"
 	"os/exec"
+	"runtime"
 	"strings"
+	"sync/atomic"
 	"syscall"
 	"testing"
 	"time"
@@ -48,4 +50,34 @@ func TestWatchdog_IgnoresStoppedProcess(t *testing.T) {
 	require.NoError(t, child.Wait())
 	require.Contains(t, corrupt, "written")
 	require.NotContains(t, strings.Join(corrupt, "\n"), "the disk hangs")
+}
+
+// In an overloaded server, a write waits for the scheduler after each of its system calls, whereas timers fire on time.
+func TestWatchdog_IgnoresBusyScheduler_Long(t *testing.T) {
+	if os.Getenv("HOIST_TEST_WRITES") == "" {
+		child := exec.Command(os.Args[0], "-test.run", "^"+t.Name()+"$")
+		child.Env = append(os.Environ(), "HOIST_TEST_WRITES=1", "GOMAXPROCS=1")
+		out, err := child.CombinedOutput()
+		require.NoError(t, err, "%s", out)
+		return
+	}
+	const busyGoroutines, systemCalls = 150, 4
+	var isDone, hasFired atomic.Bool
+	for range busyGoroutines {
+		go func() {
+			for ; !isDone.Load(); runtime.Gosched() {
+				for began := time.Now(); time.Since(began) < 5*time.Millisecond; {
+					continue
+				}
+			}
+		}()
+	}
+	runtime.Gosched()
+	watched := startWatchdog(func() { hasFired.Store(true) })
+	for range systemCalls {
+		runtime.Gosched()
+	}
+	watched.stop()
+	isDone.Store(true)
+	require.False(t, hasFired.Load())
 }

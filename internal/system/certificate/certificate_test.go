@@ -89,6 +89,25 @@ func TestReloader_ServesRenewedCertificate(t *testing.T) {
 	require.Equal(t, "fourth", servedCertificateName(t, address, ca))
 }
 
+// Handshakes take turns, so a client that stops in the middle of its own must not keep its turn.
+func TestListener_StalledHandshakeDelaysNoOther(t *testing.T) {
+	dir := t.TempDir()
+	_, address, _ := startTLSServer(t, createCertificate(t, dir, "127.0.0.1"))
+	stalled, err := net.Dial("tcp", address)
+	require.NoError(t, err)
+	defer stalled.Close()
+	ca := filepath.Join(dir, certificate.CACertFile)
+	pool, err := certificate.ReadCAs(ca)
+	require.NoError(t, err)
+	name := ""
+	connectAnother := func(tls.ConnectionState) error {
+		name = servedCertificateName(t, address, ca)
+		return nil
+	}
+	require.NoError(t, tls.Client(stalled, &tls.Config{RootCAs: pool, ServerName: "127.0.0.1", VerifyConnection: connectAnother}).Handshake())
+	require.Equal(t, "127.0.0.1", name)
+}
+
 func TestListener_ExplainsTLSToPlaintextClients(t *testing.T) {
 	_, address, _ := startTLSServer(t, createCertificate(t, t.TempDir(), "node"))
 	for range 50 { // unread request data must not cause a reset that discards the response

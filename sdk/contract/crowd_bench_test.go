@@ -25,12 +25,13 @@ func TestSlowestKill_TenThousandSubscribers(t *testing.T) { measureCrowds(t, 10_
 
 func TestSlowestKill_FiveThousandSubscribers(t *testing.T) { measureCrowds(t, 5_000, "") }
 
-func TestSlowestKill_FiveThousandWithTLS(t *testing.T) {
+// Each subscriber needs two handshakes, and two cores would spend minutes on those of more subscribers.
+func TestSlowestKill_TwoThousandWithTLS(t *testing.T) {
 	dir := t.TempDir()
 	files, err := certificate.Make(dir, certificate.Subject{Names: []string{"127.0.0.1"}})
 	require.NoError(t, err)
 	caFile := filepath.Join(dir, certificate.CACertFile)
-	measureCrowds(t, 5_000, caFile, "--tls-cert-file", files[0].Cert, "--tls-key-file", files[0].Key)
+	measureCrowds(t, 2_000, caFile, "--tls-cert-file", files[0].Cert, "--tls-key-file", files[0].Key)
 }
 
 // The subscribers choose their first server at random, so about a third are on node-1.

@@ -200,7 +200,8 @@ func (n *narrative) addPlanned(t *timeline) {
 		n.begin(rows, p)
 		for _, lost := range m.causes {
 			if lost.kind == requestRun && !lost.ran[afterSide] && len(rows) > 0 {
-				if n.stopped = append(n.stopped, lost.request); len(n.stopped) > 1 {
+				n.stopped = append(n.stopped, lost.request)
+				if len(n.stopped) > 1 {
 					n.addLargestLoss(rows, p)
 				}
 			}

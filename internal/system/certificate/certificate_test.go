@@ -104,7 +104,8 @@ func TestListener_StalledHandshakeDelaysNoOther(t *testing.T) {
 		name = servedCertificateName(t, address, ca)
 		return nil
 	}
-	require.NoError(t, tls.Client(stalled, &tls.Config{RootCAs: pool, ServerName: "127.0.0.1", VerifyConnection: connectAnother}).Handshake())
+	config := &tls.Config{RootCAs: pool, ServerName: "127.0.0.1", VerifyConnection: connectAnother}
+	require.NoError(t, tls.Client(stalled, config).Handshake())
 	require.Equal(t, "127.0.0.1", name)
 }
 

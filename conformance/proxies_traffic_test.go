@@ -45,7 +45,7 @@ func requestShop(t *testing.T, address, method, path, cookie string, body []byte
 	require.NoError(t, err)
 	request.Host, request.Close = "shop.example", true
 	request.Header.Set("Cookie", cookie)
-	response, err := (&http.Client{Timeout: time.Minute}).Do(request)
+	response, err := (&http.Client{Timeout: time.Minute, Transport: http.DefaultClient.Transport}).Do(request)
 	require.NoError(t, err)
 	return response
 }

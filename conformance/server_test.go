@@ -3,6 +3,7 @@ package conformance
 import (
 	"bufio"
 	"io"
+	"net/http"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -61,6 +62,8 @@ type buildError struct{ output string }
 func (e *buildError) Error() string { return "hoist does not build:\n" + e.output }
 
 func TestMain(m *testing.M) {
+	// Closing any httptest.Server closes the connections of http.DefaultTransport, which can fail the request of a parallel test.
+	http.DefaultClient.Transport = &http.Transport{}
 	code := m.Run()
 	if path, err := hoistBinary(); err == nil && os.Getenv("HOIST_BINARY") == "" {
 		_ = os.RemoveAll(filepath.Dir(path)) // a leftover temporary folder is harmless

@@ -10,7 +10,7 @@ import (
 	"github.com/hoistflags/hoist/fsm/model"
 )
 
-// maxSkew is how much too early a hold may end, which is the possible error of a new leader's clock. Errors above two seconds are
+// maxSkew is how much too early a wait may end, which is the possible error of a new leader's clock. Errors above two seconds are
 // corrected, and measuring them over the network adds up to half of the longest round trip.
 const maxSkew = 2500 * time.Millisecond
 
@@ -116,7 +116,7 @@ func (w *rolloutWatch) checkEvent(e Entry, event model.Event, r *model.Rollout, 
 		w.attempt, w.holdStarts, w.weight, w.audience = event.Attempt, map[int]int64{}, 0, nil
 	}
 	switch event.Kind {
-	case model.EventHolding: // a hold is timed from its stamp, which a leader assigns only after applying the held weight
+	case model.EventHolding: // a wait is timed from its stamp, which a leader assigns only after applying the step's weight
 		w.holdStarts[event.Step] = w.live
 	case model.EventRolledBack:
 		w.rollbacks[event.Attempt]++

@@ -194,7 +194,7 @@ func (d freezeDraft) resolveTenant(c Command, of model.FreezeOf, tenant string) 
 }
 
 // put adds a freeze to an unpublished environment and reports whether anything changed. A replacing freeze keeps the start time of the old
-// one, so that holds are later extended by the total duration.
+// one, so that waits are later extended by the total duration.
 func (ft freezeTable) put(e *Environment, f *model.Frozen, p *Proposal, verb string) bool {
 	at := slices.IndexFunc(e.freezes, func(old *model.Frozen) bool { return ft.replaces(f, old) })
 	list := slices.Clone(e.freezes)
@@ -335,10 +335,10 @@ func (l *freezeList) NextUnfreeze() (at int64) {
 	return at
 }
 
-// removeFreeze removes a freeze from an unpublished environment. Each rollout hold that overlapped it is extended by the frozen time, and
+// removeFreeze removes a freeze from an unpublished environment. Each timed wait that overlapped it is extended by the frozen time, and
 // the rollout gets an event. Time that another freeze still covers is added when that freeze ends, so it is counted once.
 //
-// A hold from 10:00 to 11:00 that was frozen from 10:20 to 10:50 ends at 11:30.
+// A wait from 10:00 to 11:00 that was frozen from 10:20 to 10:50 ends at 11:30.
 //
 // end is the time at which the freeze ended. For an expired freeze it precedes the current entry.
 func (ft freezeTable) removeFreeze(e *Environment, f *model.Frozen, end int64, p *Proposal) {

@@ -49,7 +49,7 @@ func (d rolloutDraft) outcomeMetrics(c StartRollout) (metrics []model.OutcomeMet
 				m.Kind,
 			)
 		case c.Plan.EarlyPromote && m.Margin == 0 && !c.Plan.DryRun(by.Name):
-			reject(at, "metric %q cannot be proven safe, so it cannot end a hold early: give it a margin, or remove earlyPromote", key)
+			reject(at, "metric %q cannot be proven safe, so it cannot end a wait early: give it a margin, or remove earlyPromote", key)
 		case !slices.ContainsFunc(metrics, func(known model.OutcomeMetric) bool { return known.Key == key }):
 			metrics = append(metrics, *m)
 		}

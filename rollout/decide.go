@@ -54,11 +54,11 @@ const (
 //	     metric cannot have data yet
 //	D5   the rollout is paused: wait
 //	D6   a freeze, a burning error budget, or a proxy that is out of sync with the flag: wait
-//	D9   the evidence is complete before the hold has elapsed: advance, if the plan allows it. It precedes D7,
-//	     which would wait for that hold
+//	D9   the evidence is complete before the wait has elapsed: advance, if the plan allows it. It precedes D7,
+//	     which would wait for the full duration
 //	D7   the step is not done: wait
-//	D8   the hold has elapsed without a success: wait; with more errors than successes: pause; also wait while a measurement
-//	     that was due during the hold is outstanding, or the latest measurement is an error or undecided
+//	D8   the duration is over without a success: wait; with more errors than successes: pause; also wait while a measurement
+//	     that was due during the step is outstanding, or the latest measurement is an error or undecided
 //	D10  the last step is done: complete
 //	D11  another step remains: advance
 func Decide(now time.Time, r *model.Rollout, g Gates) Decision {
@@ -72,7 +72,7 @@ func decideAfterWait(now time.Time, r *model.Rollout, g Gates, waitsEnd int64) D
 	}
 	c := &decider{now: now.UnixMilli(), r: r, gates: g, deadline: progressDeadline(r.Plan()), waitsEnd: waitsEnd}
 	c.collectConditions()
-	// Rules are in priority order: roll back, wait, advance. checkEarlyAdvance precedes checkStepPending because it shortens a hold.
+	// Rules are in priority order: roll back, wait, advance. checkEarlyAdvance precedes checkStepPending because it shortens a wait.
 	rules := []func() (Decision, bool){
 		c.checkFailure, c.checkDeadline, c.checkInconclusive, c.checkPaused, c.checkBlocked,
 		c.checkEarlyAdvance, c.checkStepPending, c.checkEvidence,
@@ -148,7 +148,7 @@ func (dec *decider) checkBlocked() (Decision, bool) {
 	return d, true
 }
 
-// checkStepPending implements D7: the step's hold, analysis or gates have not finished.
+// checkStepPending implements D7: the step's wait, analysis or gates have not finished.
 func (dec *decider) checkStepPending() (Decision, bool) {
 	if dec.r.StepDone(dec.now) && !dec.gates.Unconfirmed {
 		return Decision{}, false
@@ -156,7 +156,7 @@ func (dec *decider) checkStepPending() (Decision, bool) {
 	d := Decision{Rule: rolloutrule.StepPending, Why: "the step is not done", Wake: dec.nextMeasurement()}
 	switch s := dec.r.Current(); {
 	case s.Hold != nil:
-		d.Why = fmt.Sprintf("the hold has %s left", model.Duration(dec.r.HoldEnd-dec.now))
+		d.Why = fmt.Sprintf("the wait has %s left", model.Duration(dec.r.HoldEnd-dec.now))
 		d.Wake = earliest(d.Wake, time.UnixMilli(dec.r.HoldEnd))
 	case s.Analysis != nil:
 		d.Why = "the analysis of this step has not finished"

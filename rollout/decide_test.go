@@ -161,7 +161,7 @@ func TestDecide_Rules(t *testing.T) {
 			},
 		},
 		"a provider error is reported during the hold": {
-			now: during, rule: rolloutrule.StepPending, why: "^the hold has 55s left$", conditions: []string{rollout.ProviderDown},
+			now: during, rule: rolloutrule.StepPending, why: "^the wait has 55s left$", conditions: []string{rollout.ProviderDown},
 			state: func(r *model.Rollout, _ *rollout.Gates) { addVerdicts(r, a, during, queryError) },
 		},
 		"throttling is reported": {

@@ -167,7 +167,7 @@ func TestGates_ReportsInvalidGates(t *testing.T) {
 			planHeaderForFlagF + "analysis: none\nsteps: [{setWeight: 5}, {gates: [" + prometheusUpGate + "]}, {setWeight: 50}, {hold: 1h}]",
 		),
 	)
-	require.ErrorContains(t, err, "raises again without a hold", "gates may be open at once")
+	require.ErrorContains(t, err, "raises again without a wait", "gates may be open at once")
 }
 
 // AwaitFlag implements rollout.Clients. The provider's value is the number of lagging clients.
@@ -188,7 +188,7 @@ func TestGates_DeliveryDelaysTheHold(t *testing.T) {
 
 		w.setMetricProvider(constantProvider(0))
 		w.advanceTime(time.Minute)
-		require.EqualValues(t, 10_000, w.rollout(id).Weight, "the hold has its full duration after the delivery")
+		require.EqualValues(t, 10_000, w.rollout(id).Weight, "the wait has its full duration after the delivery")
 		w.advanceTime(3 * time.Second)
 		require.EqualValues(t, 50_000, w.rollout(id).Weight)
 		require.Equal(t, model.PhaseHolding, w.rollout(id).Phase)

@@ -66,7 +66,7 @@ func outcomesWait(r *model.Rollout, spec *model.Metric) imposedWait {
 	return imposedWait{firstResult, "the first result of " + spec.Name + " at this weight"}
 }
 
-// announceWait prefixes the detail of an undecided measurement with its wait, if that outlasts the hold. The status of the rollout starts
+// announceWait prefixes the detail of an undecided measurement with its wait, if that outlasts the step. The status of the rollout starts
 // with that part.
 func announceWait(r, predecessor *model.Rollout, spec *model.Metric, now time.Time, m *model.Measurement) {
 	if m.Verdict != model.VerdictUndecided {

@@ -129,7 +129,7 @@ func withholdIfBlind(b blindness, m *model.Measurement) {
 }
 
 // notifyOfBlindness notifies of the wait that withholdIfBlind or withholdIfSeriesMissing has caused. More users can end that of a rate, so
-// it has until the end of the hold.
+// it has until the end of the wait.
 func (s *session) notifyOfBlindness(at objectKey, r *model.Rollout, spec *model.Metric, m *model.Measurement) {
 	if !reasons.Of(m).Blind {
 		return

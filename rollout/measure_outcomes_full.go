@@ -55,7 +55,7 @@ func totalsAcrossWeights(r *model.Rollout, spec *model.Metric) (totals sequentia
 }
 
 // compareWithLastStable makes a measurement at 100 % inconclusive if it is much worse than the stable variant was. With too few users, the
-// verdict stays. An inconclusive metric ends its run, so a metric with a fixed limit is undecided instead until the end of the hold, and
+// verdict stays. An inconclusive metric ends its run, so a metric with a fixed limit is undecided instead until the end of the wait, and
 // can still roll back.
 func compareWithLastStable(r *model.Rollout, spec *model.Metric, now time.Time, out *model.Measurement) {
 	totals, hasLimit := totalsAcrossWeights(r, spec), spec.SuccessCondition+spec.FailureCondition != ""

@@ -125,7 +125,7 @@ type StepAnalysis struct {
 	Metrics []Metric `json:"metrics"`
 }
 
-// Generator generates setWeight steps, each followed by a hold. Exactly one of Linear, Exponential, Fibonacci and List is set.
+// Generator generates setWeight steps, each followed by a wait. Exactly one of Linear, Exponential, Fibonacci and List is set.
 //
 //	generate: {linear: {step: 25}, hold: 1h}         # 25, 50, 75, 100
 //	generate: {exponential: {start: 10}, hold: 1h}   # 10, 20, 40, 80, 100
@@ -328,7 +328,7 @@ type Web struct {
 
 // BurnRate is the multi-window gate on an error budget: it fails when the budget of Objective burns faster than 14.4
 // times over 1 h and 5 m, or 6 times over 6 h and 30 m; slower burns (3 over 1 d and 2 h, 1 over 3 d and 6 h) are
-// inconclusive. Bad and Total are queries for counts; each must hold {{window}}.
+// inconclusive. Bad and Total are queries for counts; each must contain {{window}}.
 type BurnRate struct {
 	// URL of the Prometheus server, without credentials.
 	Address string `json:"address,omitempty"`

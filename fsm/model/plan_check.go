@@ -132,14 +132,14 @@ func (c *planChecker) checkGenerator(g *Generator) {
 	}
 }
 
-// checkEarlyPromote checks that the background analysis can finish, because only its success ends a hold early.
+// checkEarlyPromote checks that the background analysis can finish, because only its success ends a wait early.
 func (c *planChecker) checkEarlyPromote() {
 	if !c.plan.EarlyPromote {
 		return
 	}
 	b := c.plan.Analysis.Background
 	if b == nil {
-		c.add("/earlyPromote", "plan.early", "there is no analysis.background whose success could cut a hold short")
+		c.add("/earlyPromote", "plan.early", "there is no analysis.background whose success could end a wait early")
 		return
 	}
 	for i, m := range b.metricsWithDefaults() {
@@ -232,15 +232,15 @@ func (c *planChecker) checkSteps() {
 		switch {
 		case raises && raised >= 0:
 			c.add(at(i), "plan.raise",
-				"this step raises again without a hold, an approval or an analysis after step %d; insert one between them", raised)
+				"this step raises again without a wait after step %d; insert a `hold`, `approval` or `analysis` step between them", raised)
 		case raises:
 			raised = i
 		case s.SetWeight == nil && (s.Gates == nil || s.Gates.hasApprovalGate()):
-			raised = -1 // a hold, an approval or an analysis
+			raised = -1 // a step that waits
 		}
 	}
 	if raised >= 0 {
-		c.add(at(raised), "plan.raise", "nothing follows this raise: add a hold, an approval or an analysis after it")
+		c.add(at(raised), "plan.raise", "nothing follows this raise: add a `hold`, `approval` or `analysis` step after it")
 	}
 }
 

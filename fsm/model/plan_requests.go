@@ -32,7 +32,7 @@ func (r *Requests) Allowed() []string {
 
 func (r *Requests) hasZeroMargin() bool { return r.FailureMargin != nil && *r.FailureMargin == 0 }
 
-// defaultRequestsInterval applies in the background analysis, where a single measurement would leave most of a hold unchecked.
+// defaultRequestsInterval applies in the background analysis, where a single measurement would leave most of a wait unchecked.
 const defaultRequestsInterval Duration = 10_000
 
 // metricsWithDefaults returns the metrics, with the default interval in each requests metric that has none. The caller must not modify

@@ -18,7 +18,7 @@ func (p *Plan) ExpandedSteps() []Step {
 	return p.Steps
 }
 
-// expandSteps returns the generated steps. A hold follows each raise, including the last.
+// expandSteps returns the generated steps. A wait follows each raise, including the last.
 func (g *Generator) expandSteps() []Step {
 	var out []Step
 	last := Percent(0)
@@ -85,8 +85,8 @@ func (g *Generator) weights() []Percent {
 	return out
 }
 
-// expandSteps returns the blue-green stages as steps: preview, pre-analysis, wait, switch, post-analysis, and the hold during which the
-// rollout can still be aborted. autoPromote is a hold after the pre-analysis, so its timer starts when that analysis succeeds.
+// expandSteps returns the blue-green stages as steps: preview, pre-analysis, wait, switch, post-analysis, and the wait during which the
+// rollout can still be aborted. autoPromote is a wait after the pre-analysis, so its timer starts when that analysis succeeds.
 func (b *BlueGreen) expandSteps() []Step {
 	var out []Step
 	if len(b.Preview.Segments) > 0 {

@@ -77,10 +77,10 @@ type Hold struct {
 	FromRaise bool
 }
 
-// Forever reports whether the hold lasts until an operator promotes.
+// Forever reports whether the wait lasts until an operator promotes.
 func (h Hold) Forever() bool { return h.For == 0 }
 
-// MarshalJSON encodes the hold as a duration such as "10m0s", or as {}.
+// MarshalJSON encodes the wait as a duration such as "10m0s", or as {}.
 func (h Hold) MarshalJSON() ([]byte, error) {
 	if h.Forever() {
 		return []byte("{}"), nil

@@ -26,9 +26,9 @@ type Rollout struct {
 	// number of transitions so far; the controller names the next one, so none is applied twice
 	Seq       uint64   `json:"seq"`
 	Since     int64    `json:"since"`              // when the step began; leader time, unix ms, like all times here
-	HoldEnd   int64    `json:"holdEnd,omitzero"`   // when the current timed hold ends
-	ClockFrom int64    `json:"clockFrom,omitzero"` // when the hold timer last started or resumed
-	PausedAt  int64    `json:"pausedAt,omitzero"`  // when the hold timer stopped; 0 while it runs
+	HoldEnd   int64    `json:"holdEnd,omitzero"`   // when the current timed wait ends
+	ClockFrom int64    `json:"clockFrom,omitzero"` // when the step's timer last started or resumed
+	PausedAt  int64    `json:"pausedAt,omitzero"`  // when the step's timer stopped; 0 while it runs
 	RaisedAt  int64    `json:"raisedAt,omitzero"`  // when the audience last grew
 	Weight    Percent  `json:"weight"`             // percentage of users who get the candidate
 	Rings     []string `json:"rings,omitempty"`    // audiences that get the candidate, in the order in which they were added
@@ -98,7 +98,7 @@ type Phase string
 // The phases. The last four are terminal.
 const (
 	PhaseProgressing Phase = "progressing" // executes a step, such as an analysis
-	PhaseHolding     Phase = "holding"     // a timed hold runs
+	PhaseHolding     Phase = "holding"     // a timed wait runs
 	PhasePaused      Phase = "paused"      // waits for an operator, data, a gate, or a reachable candidate; see Reason
 	PhaseCompleted   Phase = "completed"   // the flag's definition now serves the candidate
 	PhaseAborted     Phase = "aborted"     // stopped by an operator
@@ -228,7 +228,7 @@ func (r *Rollout) Current() *Step {
 	return &r.plan.steps[r.Step]
 }
 
-// StepDone reports whether the current step's hold, analysis, approvals or gates are complete. An indefinite hold is never done; only
+// StepDone reports whether the current step's wait, analysis, approvals or gates are complete. An indefinite wait is never done; only
 // promote ends it.
 func (r *Rollout) StepDone(now int64) bool {
 	s := r.Current()
@@ -251,7 +251,7 @@ func (r *Rollout) StepDone(now int64) bool {
 	return true
 }
 
-// CanPromoteEarly reports whether earlyPromote may end the current timed hold. That requires every metric except dry runs to have had,
+// CanPromoteEarly reports whether earlyPromote may end the current timed wait. That requires every metric except dry runs to have had,
 // since the last raise, as many successful measurements as its limits require.
 func (r *Rollout) CanPromoteEarly() bool {
 	s, run := r.Current(), r.lastRun(RunBackground, -1)
@@ -268,7 +268,7 @@ func (r *Rollout) CanPromoteEarly() bool {
 	return true
 }
 
-// EvidenceMissing returns the metrics with too few successful measurements since the last raise. A hold does not end while there are any.
+// EvidenceMissing returns the metrics with too few successful measurements since the last raise. A wait does not end while there are any.
 func (r *Rollout) EvidenceMissing() []string {
 	var out []string
 	for i := range r.Runs {

@@ -26,7 +26,7 @@ func (r *Rollout) countMergedSteps() int {
 	return len(r.Steps())
 }
 
-// OmitsStep reports whether a step never runs. That is a weight at or below MinWeight with its timed hold, if another such pair follows.
+// OmitsStep reports whether a step never runs. That is a weight at or below MinWeight with its timed wait, if another such pair follows.
 func (r *Rollout) OmitsStep(step int) bool {
 	steps := r.Steps()[:r.countMergedSteps()]
 	isHeldWeight := func(i int) bool {
@@ -44,7 +44,7 @@ func (r *Rollout) StepAfterPromote() int {
 	return next
 }
 
-// PromoteShortensHold reports whether a promote of a live rollout would end or pass a timed hold.
+// PromoteShortensHold reports whether a promote of a live rollout would end or pass a timed wait.
 func (r *Rollout) PromoteShortensHold() bool {
 	return r.Current() != nil && slices.ContainsFunc(r.Steps()[r.Step:r.StepAfterPromote()], func(s Step) bool { return s.isTimedHold() })
 }

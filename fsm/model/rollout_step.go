@@ -5,7 +5,7 @@ import (
 	"strings"
 )
 
-// enterStep starts a step and applies it. A hold starts in its own log entry, after the weight is live, so it always lasts its full
+// enterStep starts a step and applies it. A wait starts in its own log entry, after the weight is live, so it always lasts its full
 // duration.
 func (t *Transition) enterStep(step int) {
 	r, now := t.Rollout, t.context.Now
@@ -49,7 +49,7 @@ func (t *Transition) enterStep(step int) {
 	}
 }
 
-// beginWait sets the phase for a hold or approval step.
+// beginWait sets the phase for a `hold` or `approval` step.
 func (t *Transition) beginWait(now int64) {
 	r, s := t.Rollout, t.Rollout.Current()
 	switch {
@@ -87,7 +87,7 @@ func (t *Transition) ensureBackgroundRun(raised bool) {
 	}
 }
 
-// pauseV1 pauses the rollout under state version 1, which has a single pause reason. The hold timer stops unless the reason is missing
+// pauseV1 pauses the rollout under state version 1, which has a single pause reason. The step's timer stops unless the reason is missing
 // data. Later versions use addWait.
 func (t *Transition) pauseV1(why Reason) {
 	t.Event.Kind = EventPaused

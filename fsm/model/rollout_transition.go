@@ -61,7 +61,7 @@ func BeginTransition(in TransitionContext, c ActionRequest, old *Rollout) *Trans
 	r.Runs = cloneRuns(old.Runs)
 	if in.Version >= stateversion.Waits {
 		r.Waits = slices.Clone(old.waits())
-		if old.Reason == ReasonNoData { // the hold timer runs while data is missing
+		if old.Reason == ReasonNoData { // the step's timer runs while data is missing
 			r.PausedAt = 0
 		}
 	}
@@ -187,7 +187,7 @@ func (t *Transition) advance(c ActionRequest) error {
 	return nil
 }
 
-// checkStepDone returns an error if the step is unfinished, or if a hold has elapsed without enough successful measurements.
+// checkStepDone returns an error if the step is unfinished, or if a wait has elapsed without enough successful measurements.
 func (t *Transition) checkStepDone(c ActionRequest) error {
 	if !t.Rollout.StepDone(t.context.Now) && !t.Rollout.CanPromoteEarly() {
 		return t.Rollout.Illegal(c.Action, "the step is not done")

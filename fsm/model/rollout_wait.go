@@ -124,7 +124,7 @@ func (t *Transition) releaseWaits() {
 	})
 }
 
-// syncPhase derives the phase and reason from the waits, and stops or restarts the hold timer. The timer keeps running if missing data is
+// syncPhase derives the phase and reason from the waits, and stops or restarts the step's timer. The timer keeps running if missing data is
 // the only reason: such gaps are brief, and the step cannot end without measurements anyway.
 func (t *Transition) syncPhase() {
 	r, now := t.Rollout, t.context.Now

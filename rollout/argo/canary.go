@@ -100,7 +100,7 @@ func (c *converter) convertStep(s field, total int) (out []model.Step) {
 		pause.checkFields([]string{"duration"}, nil)
 		given := pause.get("duration")
 		hold := &model.Hold{For: c.parseDuration(given, nil)}
-		if given.text() != "" && hold.For == 0 { // a hold without a duration waits for an operator
+		if given.text() != "" && hold.For == 0 { // a `hold` step without a duration waits for an operator
 			hold.For = shortestHold
 			c.note("%s is %s and became a wait of 1s: two setWeight steps need a wait between them", given.path, given.text())
 		}

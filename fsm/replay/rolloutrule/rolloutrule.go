@@ -12,8 +12,8 @@ const (
 	Paused          = "D5"  // the rollout is paused
 	Blocked         = "D6"  // a freeze, a burning error budget or an out-of-sync proxy blocks the rollout
 	StepPending     = "D7"  // the step is not done
-	EvidenceMissing = "D8"  // the hold has elapsed without sufficient evidence
-	EarlyAdvance    = "D9"  // the evidence is complete before the hold has elapsed
+	EvidenceMissing = "D8"  // the wait has elapsed without sufficient evidence
+	EarlyAdvance    = "D9"  // the evidence is complete before the wait has elapsed
 	Complete        = "D10" // the last step is done
 	Advance         = "D11" // the step is done, and another step remains
 )

@@ -13,7 +13,7 @@ import (
 	"github.com/hoistflags/hoist/internal/format/reasons"
 )
 
-// OfLateRollbacks names the metrics that cannot fail within the first timed hold of a plan.
+// OfLateRollbacks names the metrics that cannot fail within the first timed wait of a plan.
 func OfLateRollbacks(env *fsm.Environment, p *model.Plan) (warnings []string) {
 	steps := p.ExpandedSteps()
 	first := slices.IndexFunc(steps, func(s model.Step) bool { return s.Hold != nil && !s.Hold.Forever() })

@@ -53,7 +53,7 @@ type Rollout struct {
 	Steps     []*RolloutStep         `protobuf:"bytes,16,rep,name=steps,proto3" json:"steps,omitempty"`
 	CreatedAt *timestamppb.Timestamp `protobuf:"bytes,17,opt,name=created_at,json=createdAt,proto3" json:"created_at,omitempty"`
 	Since     *timestamppb.Timestamp `protobuf:"bytes,18,opt,name=since,proto3" json:"since,omitempty"`
-	// When the timed hold of the current step ends.
+	// When the timed wait of the current step ends.
 	HoldEnd   *timestamppb.Timestamp `protobuf:"bytes,19,opt,name=hold_end,json=holdEnd,proto3" json:"hold_end,omitempty"`
 	EndedAt   *timestamppb.Timestamp `protobuf:"bytes,20,opt,name=ended_at,json=endedAt,proto3" json:"ended_at,omitempty"`
 	By        *Actor                 `protobuf:"bytes,21,opt,name=by,proto3" json:"by,omitempty"`
@@ -772,7 +772,7 @@ type RolloutStep struct {
 	Weight float64 `protobuf:"fixed64,2,opt,name=weight,proto3" json:"weight,omitempty"`
 	// The step's field in the plan: setWeight, setRing, hold, approval, analysis or gates.
 	Kind string `protobuf:"bytes,3,opt,name=kind,proto3" json:"kind,omitempty"`
-	// For a hold: its duration. 0 means that it lasts until an operator promotes.
+	// For a `hold` step: its duration. 0 means that it lasts until an operator promotes.
 	HoldSeconds float64 `protobuf:"fixed64,4,opt,name=hold_seconds,json=holdSeconds,proto3" json:"hold_seconds,omitempty"`
 	// For an approval: the required number of approvers.
 	Approvals int32 `protobuf:"varint,5,opt,name=approvals,proto3" json:"approvals,omitempty"`
@@ -2405,7 +2405,7 @@ type TemplateStart struct {
 	Args map[string]string `protobuf:"bytes,7,rep,name=args,proto3" json:"args,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"bytes,2,opt,name=value"`
 	// For the built-in plan: its percentages, instead of 10, 25, 50 and 100.
 	Steps []float64 `protobuf:"fixed64,8,rep,packed,name=steps,proto3" json:"steps,omitempty"`
-	// For the built-in plan: how long each percentage is held, instead of "5m".
+	// For the built-in plan: how long the rollout waits at each percentage, instead of "5m".
 	Hold string `protobuf:"bytes,9,opt,name=hold,proto3" json:"hold,omitempty"`
 	// For the built-in plan: advance by time alone, without the metric `requests`.
 	NoAnalysis bool `protobuf:"varint,10,opt,name=no_analysis,json=noAnalysis,proto3" json:"no_analysis,omitempty"`
@@ -2721,7 +2721,7 @@ func (x *StartRolloutResponse) GetReceipt() *Receipt {
 // RolloutOverview describes what a new rollout will do. The wording of its first three fields may change.
 type RolloutOverview struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// The weights and holds in one line, with an estimate of the first weight's duration if the plan waits for requests.
+	// The weights and waits in one line, with an estimate of the first weight's duration if the plan waits for requests.
 	Steps string `protobuf:"bytes,1,opt,name=steps,proto3" json:"steps,omitempty"`
 	// The metrics in one line.
 	Metrics string `protobuf:"bytes,2,opt,name=metrics,proto3" json:"metrics,omitempty"`

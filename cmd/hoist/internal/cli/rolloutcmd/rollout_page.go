@@ -184,7 +184,7 @@ func currentMetrics(r *hoistv1.Rollout) (metrics []*hoistv1.RolloutMetric) {
 	return metrics
 }
 
-// watchRolloutPage redraws the page after each change, and every second for the remaining time of a hold.
+// watchRolloutPage redraws the page after each change, and every second for the remaining time of a wait.
 func watchRolloutPage(ctx context.Context, a *command.App, n *remote.Node, id string) error {
 	var mu sync.Mutex
 	var latest *hoistv1.Rollout

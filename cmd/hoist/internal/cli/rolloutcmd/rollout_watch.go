@@ -75,7 +75,7 @@ func awaitRollout(ctx context.Context, a *command.App, n *remote.Node, id string
 }
 
 // printNewEvents prints the events after seq to standard error and returns the last sequence number. It omits the start of
-// a hold, which only repeats the weight of the preceding step.
+// a wait, which only repeats the weight of the preceding step.
 func printNewEvents(a *command.App, r *hoistv1.Rollout, seq, fromRevision uint64) uint64 {
 	for _, e := range r.GetEvents() {
 		if e.GetSeq() <= seq {

@@ -83,7 +83,7 @@ type RolloutServiceClient interface {
 	KillAll(context.Context, *v1.KillRolloutsRequest) (*v1.KillRolloutsResponse, error)
 	// Stops every start, step and completion of rollouts in the environment; aborts and kills still work.
 	Freeze(context.Context, *v1.FreezeRequest) (*v1.FreezeResponse, error)
-	// Ends the freeze and extends every timed hold by the duration for which it was frozen.
+	// Ends the freeze and extends every timed wait by the duration for which it was frozen.
 	Unfreeze(context.Context, *v1.UnfreezeRequest) (*v1.FreezeResponse, error)
 	// Sets or removes the environment's error budget. The environment is frozen while the budget is
 	// exhausted.
@@ -321,7 +321,7 @@ type RolloutServiceHandler interface {
 	KillAll(context.Context, *v1.KillRolloutsRequest) (*v1.KillRolloutsResponse, error)
 	// Stops every start, step and completion of rollouts in the environment; aborts and kills still work.
 	Freeze(context.Context, *v1.FreezeRequest) (*v1.FreezeResponse, error)
-	// Ends the freeze and extends every timed hold by the duration for which it was frozen.
+	// Ends the freeze and extends every timed wait by the duration for which it was frozen.
 	Unfreeze(context.Context, *v1.UnfreezeRequest) (*v1.FreezeResponse, error)
 	// Sets or removes the environment's error budget. The environment is frozen while the budget is
 	// exhausted.

@@ -1,6 +1,7 @@
 package operations_test
 
 import (
+	"fmt"
 	"strings"
 	"testing"
 	"testing/synctest"
@@ -139,4 +140,41 @@ func TestUnkillResume_SurvivesTheReminderOfItsSchedule(t *testing.T) {
 		f.moveChange(f.admin, proposed.GetChangeId(), fsm.ChangeActionApply)
 		require.True(t, f.willServeOn(dev, "checkout", "ann", 1))
 	})
+}
+
+// A dry run of a request makes more than a hundred allocations.
+func TestUnkillResume_DoesNotTryUnrelatedRequests(t *testing.T) {
+	const requests = 50
+	f := newFixture(t)
+	f.putFlags(dev, flagServing(t, "checkout", "off"))
+	f.scheduleApproved(1, fsm.PutFlag{Scope: dev, Flag: flagServing(t, "checkout", "on")})
+	killAndResume := func() {
+		f.apply(fsm.Kill{Scope: dev, Key: "checkout"})
+		f.holdPlans()
+		requireLines(t, 1, f.accepted(f.unkillAndResume(nil)).GetWarnings(), "this resumes")
+	}
+	alone := testing.AllocsPerRun(3, killAndResume)
+	for i := range requests {
+		key := fmt.Sprint("flag-", i)
+		f.putFlags(dev, booleanFlag(t, key))
+		f.scheduleRequest(2, fsm.PutFlag{Scope: dev, Flag: flagServing(t, key, "off")})
+	}
+	perRequest := (testing.AllocsPerRun(3, killAndResume) - alone) / requests
+	require.Less(t, perRequest, 40.0)
+}
+
+func TestResume_NamesTheRequestThatItBlocks(t *testing.T) {
+	t.Parallel()
+	f := newFixture(t)
+	f.putFlags(dev, flagServing(t, "checkout", "off"))
+	f.apply(fsm.PutSegment{Scope: dev, Segment: segmentOfKeys("beta", "user-1")})
+	launch := f.scheduleApproved(1, fsm.PutFlag{Scope: dev, Flag: flagForSegment(t, "checkout", "beta")})
+	f.apply(fsm.Kill{Scope: dev, Key: "checkout"})
+	f.holdPlans()
+	f.apply(fsm.Unkill{Scope: dev, Key: "checkout"})
+	removal := f.scheduleRequest(2, fsm.DeleteSegment{Scope: dev, Key: "beta"})
+
+	response, err := f.Schedules.Resume(t.Context(), f.request(f.admin), dev, launch)
+	require.NoError(t, err)
+	require.Regexp(t, removal+".* will fail at its scheduled time", strings.Join(response.GetReceipt().GetWarnings(), "\n"))
 }

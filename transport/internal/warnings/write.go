@@ -60,7 +60,7 @@ type commandSummary struct {
 	restores          bool
 	abortsRollout     bool
 	isEmptyBatch      bool
-	changesOnlyItems  bool         // see the function of that name, and decidesPlainRequest
+	changesOnlyItems  bool         // see changesOrResumesOnlyItems and decidesPlainRequest
 	kills             bool         // the command is a kill, or fires a trigger
 	commandWarnings   problem.List // follow from the command alone
 	urgentWarnings    problem.List // replace the checks against clients
@@ -78,7 +78,7 @@ func (w *Write) SetCommand(state *fsm.State, cmd fsm.Command) {
 	w.movesEnvironments = cmd.Verb() == fsm.OrderEnvironments{}.Verb() || cmd.Verb() == fsm.DeleteEnvironment{}.Verb()
 	batch, isBatch := cmd.(fsm.Batch)
 	w.isEmptyBatch = isBatch && len(batch.Commands) == 0
-	w.changesOnlyItems = changesOnlyItems(cmd) || decidesPlainRequest(state, cmd)
+	w.changesOnlyItems = changesOrResumesOnlyItems(state, cmd) || decidesPlainRequest(state, cmd)
 	switch cmd.(type) {
 	case fsm.Kill, fsm.KillRollouts, fsm.FireTrigger:
 		w.kills = true
@@ -141,6 +141,23 @@ func changesOnlyItems(cmd fsm.Command) bool {
 	return object == model.ObjectFlag || object == model.ObjectSegment
 }
 
+// changesOrResumesOnlyItems is changesOnlyItems, and also allows the resume of a request that changes only items. The resume matters to
+// other requests only if it schedules the request, and [effect.ReachedRequests] covers that.
+func changesOrResumesOnlyItems(state *fsm.State, cmd fsm.Command) bool {
+	commands := []fsm.Command{cmd}
+	if batch, isBatch := cmd.(fsm.Batch); isBatch {
+		commands = batch.Commands
+	}
+	return !slices.ContainsFunc(commands, func(inner fsm.Command) bool {
+		resume, isResume := inner.(fsm.ResumeChange)
+		if !isResume {
+			return !changesOnlyItems(inner)
+		}
+		_, c, exists := state.Change(fsm.TargetOf(cmd).Tenant, resume.ID)
+		return !exists || !isOpenRequestForItems(c)
+	})
+}
+
 // decidesPlainRequest reports whether a command acts on a plain request, and leaves it without a start time.
 func decidesPlainRequest(state *fsm.State, cmd fsm.Command) bool {
 	action, ok := cmd.(fsm.TransitionChange)
@@ -153,8 +170,11 @@ func decidesPlainRequest(state *fsm.State, cmd fsm.Command) bool {
 
 // isPlainRequest reports whether an open request has no start time, and changes only what changesOnlyItems allows. It then affects the
 // scheduled requests like a direct write.
-func isPlainRequest(c *fsm.Change) bool {
-	if !c.Open() || c.StartTime() != 0 || c.Oversized() || c.Reverts != "" {
+func isPlainRequest(c *fsm.Change) bool { return c.StartTime() == 0 && isOpenRequestForItems(c) }
+
+// isOpenRequestForItems reports whether a request is open, and changes only what changesOnlyItems allows.
+func isOpenRequestForItems(c *fsm.Change) bool {
+	if !c.Open() || c.Oversized() || c.Reverts != "" {
 		return false
 	}
 	return c.Kind == fsm.ChangePromotion || c.Kind == fsm.ChangeEdit && changesOnlyItems(fsm.Batch{Commands: c.Commands()})

@@ -3,6 +3,7 @@ package fsm
 import (
 	"cmp"
 	"fmt"
+	"iter"
 	"math"
 	"slices"
 	"time"
@@ -30,27 +31,31 @@ func (p timedPlan) reminderTimes() []int64 {
 }
 
 // timedPlans omits the held plans, which have reminders of their own, and the schedules that an operator has paused.
-func (s *State) timedPlans(e *Environment) (plans []timedPlan) {
-	if s.version < stateversion.NotReadyPlans {
-		return nil
-	}
-	for _, c := range registryGetAll(&e.changes, e.changes.openIDs) {
-		if c.StartTime() != 0 && !c.IsHeld() {
-			plans = append(plans, timedPlan{request: c, due: c.StartTime(), changedAt: c.UpdatedAt})
+func (s *State) timedPlans(e *Environment) iter.Seq[timedPlan] {
+	return func(yield func(timedPlan) bool) {
+		if s.version < stateversion.NotReadyPlans {
+			return
+		}
+		for _, c := range registryGetAll(&e.changes, e.changes.openIDs) {
+			if c.StartTime() != 0 && !c.IsHeld() && !yield(timedPlan{request: c, due: c.StartTime(), changedAt: c.UpdatedAt}) {
+				return
+			}
+		}
+		for x := range e.allSchedules {
+			if x.Progress.State != "" || x.Next() == "" || isEndSchedule(x) {
+				continue
+			}
+			if !yield(timedPlan{override: x, due: enddate.Parse(x.Next()), changedAt: x.At}) {
+				return
+			}
 		}
 	}
-	for _, x := range slices.Concat(e.schedules(true), e.schedules(false)) {
-		if x.Progress.State == "" && x.Next() != "" && !isEndSchedule(x) {
-			plans = append(plans, timedPlan{override: x, due: enddate.Parse(x.Next()), changedAt: x.At})
-		}
-	}
-	return plans
 }
 
 // NextReadinessCheck returns when FindNotReady must run again after a run at the time last, or math.MaxInt64. Both are unix ms.
 func (s *State) NextReadinessCheck(e *Environment, last int64) int64 {
 	next := int64(math.MaxInt64)
-	for _, p := range s.timedPlans(e) {
+	for p := range s.timedPlans(e) {
 		for _, at := range p.reminderTimes() {
 			if at <= last { // the plan was ready then, but a freeze or a conflict can still come
 				at = last + time.Minute.Milliseconds()
@@ -65,7 +70,7 @@ func (s *State) NextReadinessCheck(e *Environment, last int64) int64 {
 // nothing and may run concurrently with Apply.
 func (s *State) FindNotReady(e *Environment, now int64) HoldPlans {
 	command, size := HoldPlans{Scope: model.Scope{Tenant: e.tenant, Environment: e.key}, Revision: s.index}, 0
-	for _, p := range s.timedPlans(e) {
+	for p := range s.timedPlans(e) {
 		if times := p.reminderTimes(); len(times) == 0 || times[0] > now {
 			continue
 		}

@@ -3,6 +3,7 @@ package operations_test
 import (
 	"context"
 	"fmt"
+	"runtime"
 	"testing"
 	"time"
 
@@ -140,4 +141,22 @@ func TestWrite_DoesNotTryUnrelatedRequests(t *testing.T) {
 	}
 	perRequest := (testing.AllocsPerRun(5, toggle) - alone) / 2 / requests
 	require.Less(t, perRequest, 40.0)
+}
+
+// The controller computes both times after every write.
+func TestNextReminderAndReadinessCheck_DoNotCopySchedules(t *testing.T) {
+	const schedules = 200
+	f := newFixture(t)
+	for i := range schedules {
+		key := fmt.Sprint("flag-", i)
+		f.putFlags(dev, flagServing(t, key, "off"))
+		f.apply(hourlySwitches(key, 1))
+	}
+	state, env := f.state(), f.env(dev)
+	var before, after runtime.MemStats
+	runtime.ReadMemStats(&before)
+	env.NextReminder()
+	state.NextReadinessCheck(env, 0)
+	runtime.ReadMemStats(&after)
+	require.Less(t, (after.TotalAlloc-before.TotalAlloc)/schedules, uint64(200), "bytes for each schedule")
 }

@@ -11,6 +11,7 @@ import (
 	"net/http"
 	"os"
 	"path/filepath"
+	"runtime"
 	"strings"
 	"testing"
 	"time"
@@ -89,24 +90,33 @@ func TestReloader_ServesRenewedCertificate(t *testing.T) {
 	require.Equal(t, "fourth", servedCertificateName(t, address, ca))
 }
 
-// Handshakes take turns, so a client that stops in the middle of its own must not keep its turn.
-func TestListener_StalledHandshakeDelaysNoOther(t *testing.T) {
+// Handshakes take turns, so neither a client that stops in the middle of its own nor one that is rejected may keep its turn.
+func TestListener_UnfinishedHandshakesDelayNoOther(t *testing.T) {
 	dir := t.TempDir()
 	_, address, _ := startTLSServer(t, createCertificate(t, dir, "127.0.0.1"))
-	stalled, err := net.Dial("tcp", address)
-	require.NoError(t, err)
-	defer stalled.Close()
 	ca := filepath.Join(dir, certificate.CACertFile)
 	pool, err := certificate.ReadCAs(ca)
 	require.NoError(t, err)
-	name := ""
-	connectAnother := func(tls.ConnectionState) error {
-		name = servedCertificateName(t, address, ca)
-		return nil
+	dialer := &net.Dialer{Timeout: time.Minute}
+	for range runtime.GOMAXPROCS(0) {
+		_, err := tls.DialWithDialer(dialer, "tcp", address, &tls.Config{MinVersion: tls.VersionTLS11, MaxVersion: tls.VersionTLS11})
+		require.ErrorContains(t, err, "protocol version")
 	}
-	config := &tls.Config{RootCAs: pool, ServerName: "127.0.0.1", VerifyConnection: connectAnother}
-	require.NoError(t, tls.Client(stalled, config).Handshake())
-	require.Equal(t, "127.0.0.1", name)
+	stalled := 0
+	config := &tls.Config{RootCAs: pool}
+	config.VerifyConnection = func(tls.ConnectionState) error { // opens the next connection in the middle of this handshake
+		if stalled++; stalled > runtime.GOMAXPROCS(0) {
+			return nil
+		}
+		next, err := tls.DialWithDialer(dialer, "tcp", address, config)
+		if err != nil {
+			return err
+		}
+		return next.Close()
+	}
+	first, err := tls.DialWithDialer(dialer, "tcp", address, config)
+	require.NoError(t, err)
+	require.NoError(t, first.Close())
 }
 
 func TestListener_ExplainsTLSToPlaintextClients(t *testing.T) {

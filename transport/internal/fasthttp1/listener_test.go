@@ -389,3 +389,31 @@ func TestListener_HandsOverMalformedHeadsImmediately(t *testing.T) {
 		})
 	}
 }
+
+// Clients leave after a few seconds, so a new client must not wait behind a backlog that is older than that.
+func TestListener_NewClientOvertakesOldBacklog(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		const backlog = 20
+		p := newPipeListener()
+		l := fasthttp1.Listen(p, fasthttp1.Config{Prefixes: []string{"/flags"}, Handler: http.NotFoundHandler()})
+		connect := func(path string) {
+			writeToConn(t, p.dial(), rawPostRequest(path, "", ""))
+			synctest.Wait()
+		}
+		for range backlog {
+			connect("/old")
+		}
+		time.Sleep(5 * time.Second)
+		connect("/new")
+		var paths []string
+		for range backlog + 1 {
+			c, err := l.Accept()
+			require.NoError(t, err)
+			r, err := http.ReadRequest(bufio.NewReader(c))
+			require.NoError(t, err)
+			paths = append(paths, r.URL.Path)
+		}
+		require.Equal(t, []string{"/old", "/new", "/old"}, paths[:3], "the first connection already had its turn")
+		require.NoError(t, l.Shutdown(t.Context()))
+	})
+}

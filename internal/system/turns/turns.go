@@ -8,9 +8,9 @@ import (
 	"time"
 )
 
-// crowdedAfter is the wait after which the newest caller goes first. Clients give up after a few seconds and connect again, so a server
+// crowdedAfter is the wait after which the newest caller goes first. Subscribers give up after 5 s and connect again, so a server
 // that kept to the order of arrival would spend all its time on clients that have left.
-const crowdedAfter = time.Second
+const crowdedAfter = 3 * time.Second
 
 // Queue is a semaphore that serves its callers in order while it keeps up, and otherwise the newest first. It is safe for concurrent use.
 type Queue struct {

@@ -16,7 +16,7 @@ func TestQueue_Order(t *testing.T) {
 		want []int
 	}{
 		"a server that keeps up serves in order":   {10 * time.Millisecond, []int{0, 1, 2, 3, 4}},
-		"a crowded server serves the newest first": {600 * time.Millisecond, []int{0, 1, 4, 3, 2}},
+		"a crowded server serves the newest first": {2 * time.Second, []int{0, 1, 4, 3, 2}},
 	} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {

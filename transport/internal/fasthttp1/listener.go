@@ -14,6 +14,9 @@ import (
 	"github.com/hoistflags/hoist/transport/internal/pool"
 )
 
+// handOversAtOnce is large enough that connections do not wait for one another while other processes take the CPU.
+const handOversAtOnce = 32
+
 // Config selects the requests that the fast path serves. Handler and Prefixes are required.
 type Config struct {
 	// Handler must not retain the request or response after it returns. The ResponseWriter does not support flushing or hijacking, and the
@@ -60,7 +63,7 @@ func Listen(inner net.Listener, cfg Config) *Listener {
 		cfg.Logger = slog.New(slog.DiscardHandler)
 	}
 	l := &Listener{Listener: inner, cfg: cfg, handedOver: make(chan acceptResult), closing: make(chan struct{}), open: map[*conn]struct{}{}}
-	l.handOvers = turns.New(1)
+	l.handOvers = turns.New(handOversAtOnce)
 	l.closeInner = sync.OnceValue(inner.Close)
 	l.ctx, l.cancel = context.WithCancel(context.Background())
 	l.running.Go(l.accept)

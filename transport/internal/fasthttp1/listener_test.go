@@ -7,6 +7,7 @@ import (
 	"io"
 	"net"
 	"net/http"
+	"slices"
 	"strings"
 	"testing"
 	"testing/synctest"
@@ -393,7 +394,7 @@ func TestListener_HandsOverMalformedHeadsImmediately(t *testing.T) {
 // Clients leave after a few seconds, so a new client must not wait behind a backlog that is older than that.
 func TestListener_NewClientOvertakesOldBacklog(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		const backlog = 20
+		const backlog = 200
 		p := newPipeListener()
 		l := fasthttp1.Listen(p, fasthttp1.Config{Prefixes: []string{"/flags"}, Handler: http.NotFoundHandler()})
 		connect := func(path string) {
@@ -413,7 +414,8 @@ func TestListener_NewClientOvertakesOldBacklog(t *testing.T) {
 			require.NoError(t, err)
 			paths = append(paths, r.URL.Path)
 		}
-		require.Equal(t, []string{"/old", "/new", "/old"}, paths[:3], "the first connection already had its turn")
+		require.Less(t, slices.Index(paths, "/new"), backlog/4, "it waits only for the connections that already have a turn")
+		require.Contains(t, paths, "/new")
 		require.NoError(t, l.Shutdown(t.Context()))
 	})
 }

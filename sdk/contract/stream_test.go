@@ -365,6 +365,38 @@ func TestStream_BufferingProxyBeforeEdge(t *testing.T) {
 	})
 }
 
+// An overloaded server makes its clients poll, and then spreads their next polls over a long time.
+func TestStream_UnbufferedPollIsFollowedByAStreamAtOnce(t *testing.T) {
+	forEachInProcessSDK(t, func(s *scenario) {
+		var polled atomic.Bool
+		started := make(chan struct{})
+		pollEnded := make(chan time.Time, 1)
+		s.proxy.injectFaults(faults{
+			editRequest: func(r *hoistv1.FollowRequest) { polled.CompareAndSwap(false, r.GetPoll()) },
+			editFrame: func(f *frame) []*frame {
+				if !polled.Load() {
+					return nil
+				}
+				if away := f.GetGoAway(); away != nil && len(pollEnded) == 0 {
+					select {
+					case <-started:
+					case <-s.Context().Done():
+					}
+					time.Sleep(time.Second) // a gap after the first mark shows the client that nothing buffers
+					away.RetryWithinMs = 500 * hourMs
+					pollEnded <- time.Now()
+				}
+				return []*frame{f}
+			},
+		})
+		s.startReadyClient(nil)
+		requests := len(s.proxy.streamRequests())
+		close(started)
+		require.False(s, s.proxy.waitForStreamRequestAtIndex(requests).GetPoll())
+		require.Less(s, time.Since(<-pollEnded), 2*attemptTimeout)
+	})
+}
+
 func testPollingFallbackAndRecovery(s *scenario) {
 	s.proxy.injectFaults(faults{bufferStream: true})
 	c := s.startReadyClient(nil)

@@ -213,6 +213,7 @@ export class Follower {
         const { frame, sentAt } = await stream.next();
         if (frame.case === "goAway") {
           if (stream.poll) this.#finishPoll(stream.firstMarkAt);
+          if (stream.poll && !this.#polling) return { pauseMs: 0 }; // the delay paces polls, and a kill must not wait for it
           return { pauseMs: Math.random() * Math.min(LONGEST_PAUSE_MS, Math.max(1, Number(frame.value.retryWithinMs))) };
         }
         this.status?.negotiate(frame);

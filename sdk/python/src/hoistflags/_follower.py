@@ -192,6 +192,8 @@ class Follower:
                     if "goAway" in frame:
                         if stream.poll:
                             self._finish_poll(stream)
+                            if not self._polling:
+                                return 0  # the delay paces polls, and a kill must not wait for it
                         within = whole(get(frame, "goAway", dict), "retryWithinMs") / 1000
                         return chance.uniform(0, min(LONGEST_PAUSE, within if within > 0 else FIRST_PAUSE))
                     if self._session:

@@ -225,6 +225,9 @@ final class Follower {
         if (frame instanceof Frame.GoAway away) {
           if (stream.poll) {
             finishPoll(Clock.now() - stream.firstMarkAt);
+            if (!polling) {
+              return 0; // The delay paces polls, and a kill must not wait for it.
+            }
           }
           return Clock.jitter(Math.min(Backoff.LONGEST_MS, Math.max(1, away.retryWithinMs())));
         }

@@ -6,16 +6,11 @@ import (
 	"log/slog"
 	"net"
 	"net/http"
-	"runtime"
 	"sync"
 	"sync/atomic"
 
-	"github.com/hoistflags/hoist/internal/system/turns"
 	"github.com/hoistflags/hoist/transport/internal/pool"
 )
-
-// handOversAtOnce is large enough that connections do not wait for one another while other processes take the CPU.
-const handOversAtOnce = 32
 
 // Config selects the requests that the fast path serves. Handler and Prefixes are required.
 type Config struct {
@@ -37,7 +32,6 @@ type Listener struct {
 	cfg         Config
 	clock       clock
 	handedOver  chan acceptResult // feeds Accept; unbuffered, so that no connection is stranded after Close
-	handOvers   *turns.Queue      // see handToAccept
 	closing     chan struct{}     // closed by Close
 	stop        sync.Once
 	closeInner  func() error    // closes the inner listener, once
@@ -63,7 +57,6 @@ func Listen(inner net.Listener, cfg Config) *Listener {
 		cfg.Logger = slog.New(slog.DiscardHandler)
 	}
 	l := &Listener{Listener: inner, cfg: cfg, handedOver: make(chan acceptResult), closing: make(chan struct{}), open: map[*conn]struct{}{}}
-	l.handOvers = turns.New(handOversAtOnce)
 	l.closeInner = sync.OnceValue(inner.Close)
 	l.ctx, l.cancel = context.WithCancel(context.Background())
 	l.running.Go(l.accept)
@@ -102,13 +95,7 @@ func (l *Listener) accept() {
 }
 
 // handToAccept hands a connection or an error to Accept. It returns false if the listener is closed.
-//
-// Connections take turns, and each lets the runnable goroutines go first. A busy server therefore starts only as many requests as it can
-// finish.
 func (l *Listener) handToAccept(c net.Conn, err error) bool {
-	l.handOvers.Take()
-	defer l.handOvers.Release()
-	runtime.Gosched()
 	select {
 	case l.handedOver <- acceptResult{c, err}:
 		return true

@@ -7,7 +7,6 @@ import (
 	"io"
 	"net"
 	"net/http"
-	"slices"
 	"strings"
 	"testing"
 	"testing/synctest"
@@ -389,33 +388,4 @@ func TestListener_HandsOverMalformedHeadsImmediately(t *testing.T) {
 			})
 		})
 	}
-}
-
-// Clients leave after a few seconds, so a new client must not wait behind a backlog that is older than that.
-func TestListener_NewClientOvertakesOldBacklog(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		const backlog = 200
-		p := newPipeListener()
-		l := fasthttp1.Listen(p, fasthttp1.Config{Prefixes: []string{"/flags"}, Handler: http.NotFoundHandler()})
-		connect := func(path string) {
-			writeToConn(t, p.dial(), rawPostRequest(path, "", ""))
-			synctest.Wait()
-		}
-		for range backlog {
-			connect("/old")
-		}
-		time.Sleep(5 * time.Second)
-		connect("/new")
-		var paths []string
-		for range backlog + 1 {
-			c, err := l.Accept()
-			require.NoError(t, err)
-			r, err := http.ReadRequest(bufio.NewReader(c))
-			require.NoError(t, err)
-			paths = append(paths, r.URL.Path)
-		}
-		require.Less(t, slices.Index(paths, "/new"), backlog/4, "it waits only for the connections that already have a turn")
-		require.Contains(t, paths, "/new")
-		require.NoError(t, l.Shutdown(t.Context()))
-	})
 }

@@ -12,10 +12,10 @@ import (
 // that kept to the order of arrival would spend all its time on clients that have left.
 const crowdedAfter = 3 * time.Second
 
-// Queue is a semaphore that serves its callers in order while it keeps up, and otherwise the newest first. It is safe for concurrent use.
+// Queue is a lock that serves its callers in order while it keeps up, and otherwise the newest first. The zero value is ready for use.
 type Queue struct {
 	mu      sync.Mutex
-	free    int
+	taken   bool
 	waiting []waiter // oldest first
 }
 
@@ -24,14 +24,11 @@ type waiter struct {
 	granted chan struct{}
 }
 
-// New returns a Queue in which up to size callers have a turn at once.
-func New(size int) *Queue { return &Queue{free: size} }
-
 // Take waits for a turn. The caller must call Release, and must not wait for a client before that.
 func (q *Queue) Take() {
 	q.mu.Lock()
-	if q.free > 0 {
-		q.free--
+	if !q.taken {
+		q.taken = true
 		q.mu.Unlock()
 		return
 	}
@@ -47,7 +44,7 @@ func (q *Queue) Release() {
 	defer q.mu.Unlock()
 	switch last := len(q.waiting) - 1; {
 	case last < 0:
-		q.free++
+		q.taken = false
 		q.waiting = nil // frees the memory of a past crowd
 	case time.Since(q.waiting[0].since) < crowdedAfter:
 		close(q.waiting[0].granted)

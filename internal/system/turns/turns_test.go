@@ -20,7 +20,7 @@ func TestQueue_Order(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
-				queue, served := turns.New(1), make(chan int, len(c.want))
+				queue, served := new(turns.Queue), make(chan int, len(c.want))
 				for caller := range c.want {
 					go func() {
 						queue.Take()
@@ -38,10 +38,10 @@ func TestQueue_Order(t *testing.T) {
 	}
 }
 
-func TestQueue_LimitsTurns(t *testing.T) {
+func TestQueue_GrantsOneTurnAtATime(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		queue := turns.New(2)
-		for range 2 { // the second round shows that a crowd leaves all turns behind
+		var queue turns.Queue
+		for range 2 { // the second round shows that a crowd leaves the queue free
 			began, finished := time.Now(), make(chan struct{})
 			for range 10 {
 				go func() {
@@ -54,7 +54,7 @@ func TestQueue_LimitsTurns(t *testing.T) {
 			for range 10 {
 				<-finished
 			}
-			require.Equal(t, 5*time.Second, time.Since(began))
+			require.Equal(t, 10*time.Second, time.Since(began))
 		}
 	})
 }

@@ -4,7 +4,7 @@ module github.com/hoistflags/hoist/transport/openfeature
 go 1.27.0
 
 require (
-	github.com/hoistflags/hoist v0.0.0-20270105193250-a90cfae965f7
+	github.com/hoistflags/hoist v0.0.0-20270109220749-931dbec2233d
 	github.com/open-feature/go-sdk v1.21.0
 	github.com/stretchr/testify v1.12.1
 	google.golang.org/protobuf v1.36.12

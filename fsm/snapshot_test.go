@@ -241,7 +241,7 @@ func TestSamples_ReplayEveryStateVersion(t *testing.T) {
 }
 
 // newestReleasedStateVersion is the newest state version whose samples are final.
-const newestReleasedStateVersion = 13
+const newestReleasedStateVersion = 14
 
 func writeSample(t *testing.T, dir string) {
 	require.Greater(t, fsm.StateVersion, newestReleasedStateVersion,

@@ -173,7 +173,6 @@ var resumeChangeDescriptor = commandDescriptor{
 func (ResumeChange) Verb() string { return verbResumeChange }
 
 func (ResumeChange) descriptor() *commandDescriptor     { return &resumeChangeDescriptor }
-func (ResumeChange) minStateVersion() int               { return stateversion.LastingHolds }
 func (c ResumeChange) target() model.Target             { return c.Target(model.ObjectChange, c.ID) }
 func (c ResumeChange) check() evaluator.Problems        { return checkKey("/id", c.ID) }
 func (c ResumeChange) scopedTo(s model.Scope) batchable { c.Scope = s; return c }

@@ -8,7 +8,6 @@ import (
 	"github.com/hoistflags/hoist/fsm/definitions/merge"
 	"github.com/hoistflags/hoist/fsm/model"
 	"github.com/hoistflags/hoist/fsm/replay/drift"
-	"github.com/hoistflags/hoist/fsm/replay/stateversion"
 )
 
 // This file carries out the cuts of flag files that change no definition. For example, the files disable a flag that an operator has
@@ -42,22 +41,14 @@ func (m *filesMerger) repeatedCuts(e *Environment, merged *evaluator.Flag) []mod
 }
 
 // uncarriedCut returns why a flag must be left out because its write cannot name a repeated cut, or "".
-func (m *filesMerger) uncarriedCut(s *State, e *Environment, merged *evaluator.Flag) string {
+func (m *filesMerger) uncarriedCut(e *Environment, merged *evaluator.Flag) string {
 	cuts := m.repeatedCuts(e, merged)
 	// A client with its own record makes the write itself, from the merged definition alone.
-	if len(cuts) == 0 || m.Bases == nil && s.canCut(cuts) {
+	if len(cuts) == 0 || m.Bases == nil {
 		return ""
 	}
 	return fmt.Sprintf("that value is stored already, and schedule %[1]s would keep serving more users; "+
 		"to end that, run hoist flag schedule delete %[1]s%[2]s", cuts[0].Schedule.PublicID(), changeOption(e))
-}
-
-// canCut reports whether a PutFlag can name a cut of these schedules. Earlier state versions lack PutFlag.Ends.
-func (s *State) canCut(schedules []model.Override) bool {
-	if s.version >= stateversion.ServedCuts {
-		return true
-	}
-	return !slices.ContainsFunc(schedules, keepsEnabled)
 }
 
 // addRepeatedCuts sets [drift.Item.RepeatedCuts] for the flags that are not withheld.

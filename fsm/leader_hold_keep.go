@@ -6,13 +6,9 @@ import (
 	"github.com/hoistflags/hoist/evaluator"
 	"github.com/hoistflags/hoist/evaluator/pmap"
 	"github.com/hoistflags/hoist/fsm/model"
-	"github.com/hoistflags/hoist/fsm/replay/stateversion"
 )
 
 // This file decides which plans the author of a write may keep. See "Stops and holds" in DESIGN.md.
-
-// CanKeepPlans reports whether the active state version supports [Proposal.KeepsPlans].
-func (s *State) CanKeepPlans() bool { return s.version >= stateversion.KeptPlans }
 
 // DeclaresEmergency reports whether the actor of a proposal may make emergency changes, and has given a reason.
 func (s *State) DeclaresEmergency(p *Proposal, c Command) bool {

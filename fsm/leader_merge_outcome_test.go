@@ -377,37 +377,31 @@ func TestPromotion_StopsAfterAKillInItsSource(t *testing.T) {
 
 // Each flag has its own percentage in the target, and a text and a rule that no other flag has.
 func TestPromotion_KeepsTheEditsOfThousandsOfFlags_Long(t *testing.T) {
-	for version, count := range map[int]int{stateversion.PackedMerges - 1: 150, stateversion.PackedMerges: 3000} {
-		p := newEmptyPromoter(t, version)
-		write := func(scope model.Scope, percent int, owner string) {
-			var commands []fsm.Command
-			for i := range count {
-				unique := fmt.Sprintf("%x", sha256.Sum256([]byte(strconv.Itoa(i))))
-				key := cmp.Or(map[int]string{0: "f"}[i], unique[:16])
-				f := contentOf(t, fmt.Sprintf("%s %d%% %s:100%%", key, percent+i%7, strings.Repeat("x+", i%5)+unique[:8])).Flags[0]
-				f.Description, f.Owner = strings.Repeat("a, ", i%3)+unique, owner
-				commands = append(commands, fsm.PutFlag{Scope: scope, Flag: f})
-			}
-			for part := range slices.Chunk(commands, 100) {
-				p.mustApply(fsm.Batch{Scope: scope, Commands: part})
-			}
+	p := newEmptyPromoter(t, fsm.StateVersion)
+	write := func(scope model.Scope, percent int, owner string) {
+		var commands []fsm.Command
+		for i := range 3000 {
+			unique := fmt.Sprintf("%x", sha256.Sum256([]byte(strconv.Itoa(i))))
+			key := cmp.Or(map[int]string{0: "f"}[i], unique[:16])
+			f := contentOf(t, fmt.Sprintf("%s %d%% %s:100%%", key, percent+i%7, strings.Repeat("x+", i%5)+unique[:8])).Flags[0]
+			f.Description, f.Owner = strings.Repeat("a, ", i%3)+unique, owner
+			commands = append(commands, fsm.PutFlag{Scope: scope, Flag: f})
 		}
-		write(dev, 50, "")
-		p.promoteAll()
-		write(staging, 10, "")
-		write(dev, 50, "web")
-		c := p.validate(promoteEverything())
-		if version < stateversion.PackedMerges {
-			require.Contains(t, c.Promotion.Validation.Findings[0].Message, "hoist cluster finalize")
-			continue
+		for part := range slices.Chunk(commands, 100) {
+			p.mustApply(fsm.Batch{Scope: scope, Commands: part})
 		}
-		p.mustAct("bob", c.ID, fsm.ChangeActionApprove)
-		p.reloadFromSnapshot()
-		p.mustAct("ann", c.ID, fsm.ChangeActionApply)
-		require.Equal(t, "10 10 10", p.servedByPlan())
-		for _, f := range p.envAt(staging).Flags() {
-			require.Equal(t, "web", f.Flag().Owner)
-		}
+	}
+	write(dev, 50, "")
+	p.promoteAll()
+	write(staging, 10, "")
+	write(dev, 50, "web")
+	c := p.validate(promoteEverything())
+	p.mustAct("bob", c.ID, fsm.ChangeActionApprove)
+	p.reloadFromSnapshot()
+	p.mustAct("ann", c.ID, fsm.ChangeActionApply)
+	require.Equal(t, "10 10 10", p.servedByPlan())
+	for _, f := range p.envAt(staging).Flags() {
+		require.Equal(t, "web", f.Flag().Owner)
 	}
 }
 

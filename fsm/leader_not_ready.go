@@ -10,7 +10,6 @@ import (
 
 	"github.com/hoistflags/hoist/fsm/model"
 	"github.com/hoistflags/hoist/fsm/replay/enddate"
-	"github.com/hoistflags/hoist/fsm/replay/stateversion"
 	"github.com/hoistflags/hoist/fsm/replay/verdict"
 )
 
@@ -31,11 +30,8 @@ func (p timedPlan) reminderTimes() []int64 {
 }
 
 // timedPlans omits the held plans, which have reminders of their own, and the schedules that an operator has paused.
-func (s *State) timedPlans(e *Environment) iter.Seq[timedPlan] {
+func (e *Environment) timedPlans() iter.Seq[timedPlan] {
 	return func(yield func(timedPlan) bool) {
-		if s.version < stateversion.NotReadyPlans {
-			return
-		}
 		for _, c := range registryGetAll(&e.changes, e.changes.openIDs) {
 			if c.StartTime() != 0 && !c.IsHeld() && !yield(timedPlan{request: c, due: c.StartTime(), changedAt: c.UpdatedAt}) {
 				return
@@ -55,7 +51,7 @@ func (s *State) timedPlans(e *Environment) iter.Seq[timedPlan] {
 // NextReadinessCheck returns when FindNotReady must run again after a run at the time last, or math.MaxInt64. Both are unix ms.
 func (s *State) NextReadinessCheck(e *Environment, last int64) int64 {
 	next := int64(math.MaxInt64)
-	for p := range s.timedPlans(e) {
+	for p := range e.timedPlans() {
 		for _, at := range p.reminderTimes() {
 			if at <= last { // the plan was ready then, but a freeze or a conflict can still come
 				at = last + time.Minute.Milliseconds()
@@ -70,7 +66,7 @@ func (s *State) NextReadinessCheck(e *Environment, last int64) int64 {
 // nothing and may run concurrently with Apply.
 func (s *State) FindNotReady(e *Environment, now int64) HoldPlans {
 	command, size := HoldPlans{Scope: model.Scope{Tenant: e.tenant, Environment: e.key}, Revision: s.index}, 0
-	for p := range s.timedPlans(e) {
+	for p := range e.timedPlans() {
 		if times := p.reminderTimes(); len(times) == 0 || times[0] > now {
 			continue
 		}

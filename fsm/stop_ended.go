@@ -6,15 +6,10 @@ import (
 	"strings"
 
 	"github.com/hoistflags/hoist/fsm/model"
-	"github.com/hoistflags/hoist/fsm/replay/stateversion"
 )
 
 // This file keeps the late retry of a kill, a disable, a pause or an abort from undoing a write that has ended the same stop. See
 // "Mitigations" in transport/DESIGN.md.
-
-// SupportsLateStops reports whether the active state version supports [Proposal.CheckedThrough], [FireTrigger.Except] and
-// [KillRollouts.Except].
-func (s *State) SupportsLateStops() bool { return s.version >= stateversion.LateStops }
 
 // StopEnds finds the unkills, enables, resumes and retries among some audit events of an environment.
 type StopEnds struct {

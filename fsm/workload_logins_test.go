@@ -127,12 +127,3 @@ func TestEmailOwner_IsThatMember(t *testing.T) {
 		m.requireRevoked(isSame, "ann")
 	}
 }
-
-func TestSetWorkloads_NewSettingsNeedTheirStateVersion(t *testing.T) {
-	reviewed := deployBinding(model.RoleEditor)
-	reviewed.Reviewed = true
-	state := nodeOfVersion(t, stateversion.ReviewedFiles-1).store.State()
-	require.ErrorContains(t, state.CheckSupported(fsm.SetWorkloads{Bindings: []fsm.WorkloadBinding{reviewed}}), "finalize")
-	require.ErrorContains(t, state.CheckSupported(fsm.SetWorkloads{Logins: map[string]map[string]string{"i": {"a": "b"}}}), "finalize")
-	require.NoError(t, state.CheckSupported(fsm.SetWorkloads{Bindings: []fsm.WorkloadBinding{deployBinding(model.RoleEditor)}}))
-}

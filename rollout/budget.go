@@ -9,7 +9,6 @@ import (
 
 	"github.com/hoistflags/hoist/fsm"
 	"github.com/hoistflags/hoist/fsm/model"
-	"github.com/hoistflags/hoist/fsm/replay/stateversion"
 	"github.com/hoistflags/hoist/internal/format/reasons"
 	"github.com/hoistflags/hoist/internal/format/safetext"
 	"github.com/hoistflags/hoist/internal/leader/proposal"
@@ -130,9 +129,6 @@ func (s *session) checkBudget(now time.Time, env *fsm.Environment) time.Time {
 	}
 	switch {
 	case probe.burn != nil:
-		if s.controller.Store.State().ClusterVersion() < stateversion.MissingSeries {
-			probe.burn.MissingSeries = false
-		}
 		if !changesBurn(burn, *probe.burn) {
 			probe.burn = nil
 			break

@@ -46,7 +46,7 @@ func TestCombinations_KeepInvariants_Long(t *testing.T) {
 	for ; seed-first < count || time.Since(began) < duration; seed++ {
 		s := newSequence(seed, fsm.StateVersion)
 		if seed%10 == 0 { // guards, requests and histories of the earlier rules meet the current ones
-			s.version, s.steps = fsm.StateVersion-1, slices.Insert(s.steps, len(s.steps)/2, step{action: (*operator).upgrade})
+			s.version, s.steps = fsm.OldestLiveVersion, slices.Insert(s.steps, len(s.steps)/2, step{action: (*operator).upgrade})
 		}
 		out := s.run(t)
 		for name := range out.violations {

@@ -16,7 +16,7 @@ import (
 )
 
 // previousRelease has the recorded data of fsm.OldestLiveVersion.
-const previousRelease = "testdata/a90cfae"
+const previousRelease = "testdata/931dbec"
 
 // activeVersion returns the state version of the server that the CLI addresses.
 func activeVersion(t *testing.T) int {
@@ -25,9 +25,16 @@ func activeVersion(t *testing.T) int {
 	return readBackupManifest(t, path).ClusterVersion
 }
 
+func skipWithoutNewStateVersion(t *testing.T) {
+	if fsm.StateVersion == fsm.OldestLiveVersion {
+		t.Skip("there is no downgrade window, because the previous release has the same state version")
+	}
+}
+
 // A server that opens the data of the previous release keeps its cluster version until the upgrade is finalized or the downgrade window
 // ends.
 func TestUpgrade_DowngradeWindowEnds(t *testing.T) {
+	skipWithoutNewStateVersion(t)
 	dir := unpackReleasedDir(t, previousRelease, "bolt")
 	t.Run("waits", func(t *testing.T) {
 		hoisttest.StartServer(t, "--data-dir", dir, "--insecure-no-auth")
@@ -64,6 +71,7 @@ func TestUpgrade_OldDataHasLiveVersionAtFirstWrite(t *testing.T) {
 
 // Servers may be replaced by new ones with empty disks instead of being upgraded in place.
 func TestUpgrade_ReplacedServersCanDowngrade(t *testing.T) {
+	skipWithoutNewStateVersion(t)
 	dir := unpackReleasedDir(t, previousRelease, "bolt")
 	gossip, err := freeport.Addresses(1)
 	require.NoError(t, err)

@@ -39,7 +39,7 @@ func Of(state *fsm.State, command fsm.Command) Level {
 		return Urgent
 	case fsm.Kill:
 		return urgentIf(!c.Update || !isKilled(state, c), Ordinary)
-	case fsm.CreateToken: // a kill needs a token; the field Recovery is not set before state version 14
+	case fsm.CreateToken: // a kill needs a token
 		return urgentIf(c.Everywhere && c.Name == fsm.RecoveryTokenName, Ordinary)
 	case fsm.SetEnabled:
 		return urgentIf(!c.Enabled, Ordinary)

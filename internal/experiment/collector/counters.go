@@ -13,7 +13,6 @@ import (
 
 	"github.com/hoistflags/hoist/fsm"
 	"github.com/hoistflags/hoist/fsm/model"
-	"github.com/hoistflags/hoist/fsm/replay/stateversion"
 	"github.com/hoistflags/hoist/internal/experiment/outcomes"
 )
 
@@ -67,21 +66,13 @@ func (c *Collector) readCounters(ctx context.Context, running *subjects, now tim
 				out[s] = append(out[s], r)
 				request.Go(func() {
 					if err := r.queryCounters(ctx, c.cfg.Counters, s, stretch); err != nil {
-						c.setProblem(r, err)
+						r.problem, r.missingSeries = sanitize(err.Error()), errors.As(err, new(missingNameError))
 					}
 				})
 			}
 		}
 	}
 	return out
-}
-
-// setProblem stores the error of a reading.
-func (c *Collector) setProblem(r *counterReading, err error) {
-	r.problem = sanitize(err.Error())
-	if c.cfg.Store.State().ClusterVersion() >= stateversion.MissingSeries {
-		r.missingSeries = errors.As(err, new(missingNameError))
-	}
 }
 
 // nextInterval returns the next time range to count. It lies in the latest round and ends at a pause, during which every request gets the

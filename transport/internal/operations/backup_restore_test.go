@@ -2,13 +2,11 @@ package operations_test
 
 import (
 	"testing"
-
-	"github.com/hoistflags/hoist/fsm"
 )
 
 func TestRestore_KeepsLaterCutsAndHolds(t *testing.T) {
 	t.Parallel()
-	runEditTranscripts(t, fsm.StateVersion, map[string]string{
+	runEditTranscripts(t, map[string]string{
 		"a lower split":             "set 60; backup; set 20; restore; serves 20",
 		"but no raise":              "set 20; backup; set 60; restore; serves 20",
 		"unless discarded":          "set 60; backup; set 20; restore-without-cuts; serves 60",

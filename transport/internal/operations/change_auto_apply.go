@@ -22,7 +22,7 @@ func (wr *writer) applyIfApproved(ctx context.Context, req Request, id string, f
 		return nil, nil
 	}
 	isReady := c.Status == fsm.ChangeApproved
-	mayBeReplayed := c.Status == fsm.ChangeApplied && first.GetReplayed() && keepsHolds(wr.store.State())
+	mayBeReplayed := c.Status == fsm.ChangeApplied && first.GetReplayed()
 	if !isReady && !mayBeReplayed {
 		return nil, nil
 	}

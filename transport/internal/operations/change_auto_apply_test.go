@@ -7,7 +7,6 @@ import (
 
 	"github.com/hoistflags/hoist/fsm"
 	"github.com/hoistflags/hoist/fsm/model"
-	"github.com/hoistflags/hoist/fsm/replay/stateversion"
 	"github.com/hoistflags/hoist/transport/apierror"
 )
 
@@ -79,16 +78,4 @@ func TestAutoApply_DoesNotNeedTheLastApproversScope(t *testing.T) {
 	require.Error(t, f.tryMove(search, id, fsm.ChangeActionApply), "no approval covers checkout")
 	f.moveChange(f.caller("shop", model.RoleApprover, "key:checkout"), id, fsm.ChangeActionApprove)
 	require.True(t, f.isLaunched())
-}
-
-func TestAutoApply_MeetsNoPlanBeforeTheUpgradeIsFinal(t *testing.T) {
-	t.Parallel()
-	f := newFixtureAtVersion(t, stateversion.ImmediateApply-1)
-	f.putFlags(dev, flagServing(t, "checkout", "off"), flagServing(t, "search", "off"))
-	f.scheduleApproved(1, fsm.PutFlag{Scope: dev, Flag: flagServing(t, "checkout", "on")})
-
-	_, err := f.tryPut(dev, flagServing(t, "checkout", "on"), autoApplied("Launch"))
-	require.Equal(t, "hoist cluster finalize", apierror.From(err).Command)
-	f.mustPut(dev, flagServing(t, "search", "on"), autoApplied("No plans"))
-	f.mustSetEnabled(dev, "checkout", false, autoApplied("A stop"))
 }

@@ -71,9 +71,6 @@ func (v *ChangeView) ReviewPermission(progress *hoistv1.ReviewProgress) *hoistv1
 	}
 	c, actor := v.Change, v.caller.Actor
 	approved, err := v.State.CheckReviewer(v.Environment, c, actor)
-	if err == nil && c.IsHeld() && !keepsHolds(v.State) {
-		err = unfinalizedHoldError(c)
-	}
 	if err != nil {
 		return &hoistv1.ReviewPermission{Denial: problem.FromError(apierror.From(err)).Encode()}
 	}

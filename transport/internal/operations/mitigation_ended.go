@@ -76,8 +76,6 @@ func (m *lateMitigation) build(state *fsm.State) (fsm.Command, error) {
 		return fsm.Batch{Scope: scope, Commands: remaining}, nil
 	case !m.stopsOtherFlags(state, cmd):
 		return nil, errStopEnded
-	case !state.SupportsLateStops(): // repeating a stop is safer than losing one
-		m.leftOut = nil
 	}
 	return withExceptions(cmd, m.leftOut), nil
 }

@@ -47,13 +47,9 @@ func (n cutOffNode) AbsentSince() (time.Time, bool) {
 }
 
 func withCutOffServer(t *testing.T, test func(t *testing.T, s *cutOffServer)) {
-	withCutOffServerAtVersion(t, fsm.StateVersion, test)
-}
-
-func withCutOffServerAtVersion(t *testing.T, version int, test func(t *testing.T, s *cutOffServer)) {
 	synctest.Test(t, func(t *testing.T) {
 		s := &cutOffServer{}
-		s.fixture = newFixtureAtVersion(t, version, func(cfg *operations.Config) {
+		s.fixture = newFixture(t, func(cfg *operations.Config) {
 			cfg.Node, cfg.Logger = cutOffNode{cfg.Node, s}, slog.New(slog.NewTextHandler(&s.log, nil))
 		})
 		s.node.readIndex = func() error {
@@ -325,24 +321,6 @@ func TestMitigation_LeavesOutOnlyTheFlagsWhoseStopWasEnded(t *testing.T) {
 				require.False(t, ended.isStopped())
 				require.True(t, other.isStopped())
 				require.Regexp(t, `is in effect after a retry.*left_out=(pay|new)\n`, s.log.String())
-			})
-		})
-	}
-}
-
-// Version 13 cannot leave a flag out of every command. Repeating a stop is then safer than losing one.
-func TestMitigation_LosesNoStopInVersion13(t *testing.T) {
-	t.Parallel()
-	for name, prepare := range mitigationsOfTwoFlags {
-		t.Run(name, func(t *testing.T) {
-			withCutOffServerAtVersion(t, 13, func(t *testing.T, s *cutOffServer) {
-				ended, other := prepare(s)
-				s.failWithoutLeader(ended.send)
-				s.apply(ended.stop)
-				s.apply(ended.end)
-				s.reconnect()
-				require.True(t, other.isStopped())
-				require.Equal(t, ended.isStopped(), !strings.Contains(s.log.String(), "left_out"))
 			})
 		})
 	}

@@ -8,7 +8,6 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/hoistflags/hoist/evaluator"
-	"github.com/hoistflags/hoist/fsm"
 )
 
 // Widening a rule at 60 % above a default at 20 % also moves some users to off, because the two splits have different buckets.
@@ -39,7 +38,7 @@ func TestPlannedEdit_RunsIfNothingHasChanged(t *testing.T) {
 
 func TestWindow_IsSkippedIfItsRaiseWasOvertaken(t *testing.T) {
 	t.Parallel()
-	runEditTranscripts(t, fsm.StateVersion, map[string]string{
+	runEditTranscripts(t, map[string]string{
 		"overtaken":              "window 20 2 5; set 60; wait 3; serves 60; kill; wait 6; unkill; serves 60",
 		"still a raise":          "window 60 2 5; set 20; wait 3; serves 60; wait 6; serves 20",
 		"planned as a reduction": "set 40; window 20 2 5; set 60; wait 3; serves 20; wait 6; serves 60",

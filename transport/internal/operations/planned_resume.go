@@ -53,9 +53,6 @@ func resumeCommands(state *fsm.State, env *fsm.Environment, ids []string) (resum
 	scope := scopeOfEnvironment(env)
 	for _, id := range slices.Compact(slices.Sorted(slices.Values(ids))) {
 		if c, isRequest := env.Change(id); isRequest {
-			if !keepsHolds(state) {
-				return nil, nil, unfinalizedError("request " + id + " can only be resumed by itself")
-			}
 			resumes = append(resumes, plannedChange{state, env, c}.resumeCommand(true))
 			continue
 		}
@@ -103,9 +100,6 @@ func (s Schedules) resumeRequest(ctx context.Context, req Request, scope model.S
 		return nil, err
 	}
 	req.Options = proto.CloneOf(cmp.Or(req.Options, &hoistv1.WriteOptions{}))
-	if !keepsHolds(s.store.State()) {
-		req.Options.ChangeTitle = "" // the request has lost its approvals, so it is its own review
-	}
 	resume := computedCommand(func(state *fsm.State) (fsm.Command, error) {
 		plan, err := findPlannedRequest(ctx, state, scope, id)
 		if err != nil {
@@ -159,13 +153,11 @@ func (s Schedules) renewRequest(
 	if err != nil || renewal == nil {
 		return nil, err
 	}
-	if keepsHolds(plan.state) {
-		trial := req
-		trial.Options = proto.CloneOf(cmp.Or(req.Options, &hoistv1.WriteOptions{}))
-		trial.Options.DryRun, trial.Options.OmitEffect = true, true
-		if _, err := s.write(ctx, trial, resume); err != nil {
-			return nil, err
-		}
+	trial := req
+	trial.Options = proto.CloneOf(cmp.Or(req.Options, &hoistv1.WriteOptions{}))
+	trial.Options.DryRun, trial.Options.OmitEffect = true, true
+	if _, err := s.write(ctx, trial, resume); err != nil {
+		return nil, err
 	}
 	options := &hoistv1.WriteOptions{
 		Comment:   req.Options.GetComment(),
@@ -216,9 +208,6 @@ func (p plannedChange) renewal(comparesEffect bool) (fsm.Command, error) {
 
 // resumeCommand returns the command that ends the hold. runsIfOverdue is for a caller that does not apply the request itself afterwards.
 func (p plannedChange) resumeCommand(runsIfOverdue bool) fsm.Command {
-	if !keepsHolds(p.state) {
-		return p.resumeCommandOfVersion13()
-	}
 	resume := fsm.ResumeChange{Scope: p.scope(), ID: p.change.ID, RunsIfOverdue: runsIfOverdue}
 	if p.change.Hold != nil {
 		resume.Stop = p.change.Hold.Stop

@@ -9,7 +9,6 @@ import (
 	"github.com/hoistflags/hoist/evaluator"
 	"github.com/hoistflags/hoist/fsm"
 	"github.com/hoistflags/hoist/fsm/model"
-	"github.com/hoistflags/hoist/fsm/replay/stateversion"
 	hoistv1 "github.com/hoistflags/hoist/transport/api/hoist/v1"
 	"github.com/hoistflags/hoist/transport/apierror"
 	"github.com/hoistflags/hoist/transport/auth"
@@ -52,28 +51,6 @@ func TestResume_LiftsAHoldThatIsNotStoredYet(t *testing.T) {
 			require.Empty(t, f.state().HeldPlans(f.env(dev)))
 		})
 	}
-}
-
-func TestApprove_IsRejectedForAHoldBeforeTheUpgradeIsFinal(t *testing.T) {
-	t.Parallel()
-	f := newFixtureAtVersion(t, stateversion.LastingHolds-1)
-	f.putFlags(dev, flagServing(t, "checkout", "off"))
-	f.apply(fsm.SetPolicy{Scope: dev, Policy: model.Policy{RequiredApprovals: new(1)}})
-	id := f.mustPut(dev, flagServing(t, "checkout", "on"), startingIn("Launch", 1)).GetChangeId()
-	lead, second := f.caller("lead", model.RoleApprover), f.caller("second", model.RoleApprover)
-	f.moveChange(lead, id, fsm.ChangeActionApprove)
-	f.apply(fsm.Kill{Scope: dev, Key: "checkout"})
-
-	_, err := f.Changes.Transition(t.Context(), f.request(second), operations.FindChange,
-		fsm.TransitionChange{ID: id, Action: fsm.ChangeActionApprove})
-	require.ErrorContains(t, err, "it is held")
-	require.Equal(t, "hoist cluster finalize", apierror.From(err).Command)
-
-	_, err = f.Schedules.Resume(t.Context(), f.request(f.admin), dev, id)
-	require.NoError(t, err)
-	f.holdPlans()
-	f.moveChange(second, id, fsm.ChangeActionApprove)
-	require.Equal(t, fsm.ChangeScheduled, f.storedChange(id).Status)
 }
 
 // launchFixture is a protected environment in which the flag checkout serves off.
@@ -245,13 +222,4 @@ func TestPlannedKill_IsNotPostponedPastItsUnkill(t *testing.T) {
 	}
 	require.ErrorContains(t, postpone(4), "postpone or cancel that request first")
 	require.NoError(t, postpone(2))
-}
-
-func TestPlannedUnkill_IsRejectedBeforeTheUpgradeIsFinal(t *testing.T) {
-	t.Parallel()
-	f := newFixtureAtVersion(t, stateversion.PlannedEnds-1)
-	f.putFlags(dev, flagServing(t, "checkout", "on"))
-	f.scheduleApproved(1, fsm.Kill{Scope: dev, Key: "checkout"})
-	_, err := f.Items.Unkill(t.Context(), f.request(f.admin, startingIn("", 2)), dev, operations.Selection{Key: "checkout"})
-	require.Equal(t, "hoist cluster finalize", apierror.From(err).Command)
 }

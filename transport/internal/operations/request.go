@@ -108,7 +108,7 @@ type commandBuilder struct {
 
 // checkedThrough returns [fsm.Proposal.CheckedThrough] for the command that was built from a state.
 func (b commandBuilder) checkedThrough(state *fsm.State) uint64 {
-	if !b.isLate || !state.SupportsLateStops() {
+	if !b.isLate {
 		return 0
 	}
 	seq, _ := state.AuditHead()
@@ -145,4 +145,12 @@ func (r *Request) replaceChangeContent() {
 	if r.Options.GetChangeId() != "" {
 		r.Options.ReplaceChange = true
 	}
+}
+
+// unbatched returns the commands of a batch, or else the command itself.
+func unbatched(cmd fsm.Command) []fsm.Command {
+	if batch, isBatch := cmd.(fsm.Batch); isBatch {
+		return batch.Commands
+	}
+	return []fsm.Command{cmd}
 }

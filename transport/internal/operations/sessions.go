@@ -11,7 +11,6 @@ import (
 
 	"github.com/hoistflags/hoist/fsm"
 	"github.com/hoistflags/hoist/fsm/model"
-	"github.com/hoistflags/hoist/fsm/replay/stateversion"
 	hoistv1 "github.com/hoistflags/hoist/transport/api/hoist/v1"
 	"github.com/hoistflags/hoist/transport/api/hoist/v1/hoistv1connect"
 	"github.com/hoistflags/hoist/transport/auth"
@@ -120,11 +119,7 @@ func (s Sessions) SignInWorkload(ctx context.Context, c fsm.SignInWorkload, reas
 	if secret, err = generateSessionSecret(c.ID, &c.Session); err != nil {
 		return "", 0, err
 	}
-	state := s.store.State()
-	c.Session.TriggeredBy = state.UsersNamed(c.Tenant, c.Session.TriggeredBy...)
-	if state.ClusterVersion() < stateversion.MappedLogins {
-		c.Session.Login = ""
-	}
+	c.Session.TriggeredBy = s.store.State().UsersNamed(c.Tenant, c.Session.TriggeredBy...)
 	receipt, err := s.submit(ctx, &checkedWrite{}, fsm.Proposal{Actor: signInActor, Comment: reason}, c)
 	if err != nil {
 		return "", 0, err

@@ -11,7 +11,6 @@ import (
 
 	"github.com/hoistflags/hoist/fsm"
 	"github.com/hoistflags/hoist/fsm/model"
-	"github.com/hoistflags/hoist/fsm/replay/stateversion"
 	hoistv1 "github.com/hoistflags/hoist/transport/api/hoist/v1"
 	"github.com/hoistflags/hoist/transport/apierror"
 	"github.com/hoistflags/hoist/transport/internal/operations"
@@ -89,13 +88,6 @@ func TestUnkillResume_NamesSeveralOverdueSteps(t *testing.T) {
 		f.accepted(f.unkillAndResume(&writeOptions{Confirmed: true}))
 		require.True(t, f.willServeOn(dev, "checkout", "ann", 1))
 	})
-}
-
-func TestKeepPlans_IsRejectedBeforeTheUpgradeIsFinal(t *testing.T) {
-	t.Parallel()
-	f := newFixtureAtVersion(t, stateversion.KeptPlans-1)
-	_, err := f.tryPut(dev, flagServing(t, "checkout", "off"), &writeOptions{KeepPlans: new(true)})
-	require.Equal(t, "hoist cluster finalize", apierror.From(err).Command)
 }
 
 func TestKeepPlans_CannotBeChosenAfterTheApproval(t *testing.T) {

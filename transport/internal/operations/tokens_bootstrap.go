@@ -6,7 +6,6 @@ import (
 
 	"github.com/hoistflags/hoist/fsm"
 	"github.com/hoistflags/hoist/fsm/model"
-	"github.com/hoistflags/hoist/fsm/replay/stateversion"
 	"github.com/hoistflags/hoist/internal/system/bootstrap"
 	hoistv1 "github.com/hoistflags/hoist/transport/api/hoist/v1"
 )
@@ -31,7 +30,7 @@ func (tokens Tokens) Bootstrap(
 	owner := cmp.Or(r.GetOwner(), "admin")
 	var c fsm.Command = fsm.BootstrapToken{ID: id, Digest: digest, Owner: owner}
 	if r.GetRecover() {
-		c = fsm.CreateToken{ID: id, Digest: digest, Recovery: hasRecoveryVerb(state), Grant: model.Grant{
+		c = fsm.CreateToken{ID: id, Digest: digest, Recovery: true, Grant: model.Grant{
 			Tenant:     fsm.DefaultTenant,
 			Kind:       model.TokenAdmin,
 			Name:       fsm.RecoveryTokenName,
@@ -45,11 +44,6 @@ func (tokens Tokens) Bootstrap(
 		secret.Renew()
 	}
 	return out, err
-}
-
-// hasRecoveryVerb reports whether all servers can record a recovery as such.
-func hasRecoveryVerb(state *fsm.State) bool {
-	return state.ClusterVersion() >= stateversion.TokenRecovery
 }
 
 func wrongSecretError(secret *bootstrap.Secret) error {

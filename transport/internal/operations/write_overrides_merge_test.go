@@ -2,13 +2,11 @@ package operations_test
 
 import (
 	"testing"
-
-	"github.com/hoistflags/hoist/fsm"
 )
 
 func TestEditUnderOverride_AMergeLeavesOutOnlyTheHiddenFlag(t *testing.T) {
 	t.Parallel()
-	runEditTranscripts(t, fsm.StateVersion, map[string]string{
+	runEditTranscripts(t, map[string]string{
 		"a commit under a rollout":     "commit 0; rollout 50; commit-two 20 ! hoist rollout abort; serves 50; other-is-served",
 		"a commit under a schedule":    "commit 0; once 60 1; wait 2; commit-two 20 ! schedule delete; serves 60; other-is-served",
 		"a promotion under a rollout":  "promote 0; rollout 50; promote 20; serves 50; other-is-served; abort; serves 0",

@@ -16,7 +16,6 @@ import (
 	"github.com/hoistflags/hoist/fsm"
 	"github.com/hoistflags/hoist/fsm/model"
 	"github.com/hoistflags/hoist/fsm/replay/drift"
-	"github.com/hoistflags/hoist/fsm/replay/stateversion"
 	"github.com/hoistflags/hoist/internal/admission/restore"
 	"github.com/hoistflags/hoist/internal/schedules/due"
 	hoistv1 "github.com/hoistflags/hoist/transport/api/hoist/v1"
@@ -32,11 +31,11 @@ type editTranscript struct {
 	backup  *fsm.State
 }
 
-func runEditTranscripts(t *testing.T, version int, scripts map[string]string) {
+func runEditTranscripts(t *testing.T, scripts map[string]string) {
 	for name, script := range scripts {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
-				tr := &editTranscript{fixture: newFixtureAtVersion(t, version), start: time.Now()}
+				tr := &editTranscript{fixture: newFixture(t), start: time.Now()}
 				tr.putFlags(dev, tr.payAt(0))
 				for statement := range strings.SplitSeq(script, ";") {
 					tr.run(statement)
@@ -277,7 +276,7 @@ func (tr *editTranscript) waitUntil(hour int) {
 
 func TestEditUnderOverride_ACutTakesEffectAndRaisesNothing(t *testing.T) {
 	t.Parallel()
-	runEditTranscripts(t, fsm.StateVersion, map[string]string{
+	runEditTranscripts(t, map[string]string{
 		"under a window":             "window 100 1 5; wait 2; set 50; serves 50; wait 6; serves 0",
 		"repeated":                   "window 100 1 5; wait 2; set 50; set 50; serves 50; wait 6; serves 0",
 		"below the definition":       "set 40; window 100 1 5; wait 2; set 20; serves 20; wait 6; serves 20",
@@ -297,7 +296,7 @@ func TestEditUnderOverride_ACutTakesEffectAndRaisesNothing(t *testing.T) {
 
 func TestEditUnderOverride_ARaiseReachesItsUsers(t *testing.T) {
 	t.Parallel()
-	runEditTranscripts(t, fsm.StateVersion, map[string]string{
+	runEditTranscripts(t, map[string]string{
 		"above an endless schedule": "once 60 1; wait 2; set 100; serves 100",
 		"planned":                   "once 60 1; plan 80 4; wait 5; serves 80",
 		"by an early request":       "once 60 1; request 80; wait 2; apply; serves 80",
@@ -313,7 +312,7 @@ func TestEditUnderOverride_ARaiseReachesItsUsers(t *testing.T) {
 
 func TestEditUnderOverride_AHiddenEditFails(t *testing.T) {
 	t.Parallel()
-	runEditTranscripts(t, fsm.StateVersion, map[string]string{
+	runEditTranscripts(t, map[string]string{
 		"off under a rollout":        "rollout 50; set 0 ! hoist rollout abort; serves 50",
 		"requested under a rollout":  "rollout 50; request 0 ! hoist rollout abort; plan 0 4 ! hoist rollout abort",
 		"requested before a rollout": "request 0; rollout 50; apply ! hoist rollout abort",
@@ -331,7 +330,7 @@ func TestEditUnderOverride_AHiddenEditFails(t *testing.T) {
 func TestEditUnderOverride_ADisabledDefinitionReleasesNothing(t *testing.T) {
 	t.Parallel()
 	const enabled = "commit-disabled 20; enable-window 1 5; wait 2; "
-	runEditTranscripts(t, fsm.StateVersion, map[string]string{
+	runEditTranscripts(t, map[string]string{
 		"a raise":          enabled + "commit-disabled 60 ! enable it in the same edit; serves 20",
 		"that enables it":  enabled + "commit 60; serves 60; wait 6; serves 60",
 		"after the window": enabled + "wait 6; commit-disabled 60; serves 0; enable; serves 60",
@@ -344,7 +343,7 @@ func TestEditUnderOverride_ADisabledDefinitionReleasesNothing(t *testing.T) {
 func TestEditUnderOverride_AnEnableForFewUsersReleasesNoSchedule(t *testing.T) {
 	t.Parallel()
 	const disabled = "commit 0; once 60 1; wait 2; commit-disabled 0; "
-	runEditTranscripts(t, fsm.StateVersion, map[string]string{
+	runEditTranscripts(t, map[string]string{
 		"for fewer users":     disabled + "commit-staff 0 ! enable the flag without other edits; serves 0",
 		"without other edits": disabled + "commit 0; serves 60",
 		"for as many users":   disabled + "commit-staff 60; serves 60",
@@ -355,7 +354,7 @@ func TestEditUnderOverride_AnEnableForFewUsersReleasesNoSchedule(t *testing.T) {
 
 func TestStop_CountsIndividualTargetsOnlyInARevert(t *testing.T) {
 	t.Parallel()
-	runEditTranscripts(t, fsm.StateVersion, map[string]string{
+	runEditTranscripts(t, map[string]string{
 		"a revert": "backup; target; plan 60 4; revert; wait 5; serves 0; held 1",
 		"an edit":  "target; plan 60 4; untarget; wait 5; serves 60",
 	})
@@ -363,7 +362,7 @@ func TestStop_CountsIndividualTargetsOnlyInARevert(t *testing.T) {
 
 func TestEditOfHeldSchedule_KeepsTheHold(t *testing.T) {
 	t.Parallel()
-	runEditTranscripts(t, fsm.StateVersion, map[string]string{
+	runEditTranscripts(t, map[string]string{
 		"a postponed ramp":            "commit-ramp 50 -1 100 4; set 10; commit-ramp 50 -1 100 6; serves 10; wait 7; serves 10; resume; serves 100",
 		"its later reductions":        "commit-ramp 50 -1 100 4; set 10; commit-ramp 50 -1 100 6 0 8; wait 7; serves 10; wait 9; serves 0",
 		"a lower present level":       "commit-ramp 50 -1 100 4; set 30; commit-ramp 10 -1 100 6; serves 10; wait 7; serves 10; held 1",
@@ -371,16 +370,5 @@ func TestEditOfHeldSchedule_KeepsTheHold(t *testing.T) {
 		"a postponed schedule":        "set 20; once 60 2; set 10; postpone 60 4; held 1; wait 5; serves 10; resume; wait 6; serves 60",
 		"changed into a reduction":    "set 50; once 80 2; set 30; postpone 10 4; held 0; wait 5; serves 10",
 		"a schedule that is not held": "set 20; once 60 2; postpone 60 4; wait 5; serves 60",
-	})
-}
-
-func TestEditUnderOverride_BeforeTheUpgradeIsFinal(t *testing.T) {
-	t.Parallel()
-	runEditTranscripts(t, stateversion.ServedCuts-1, map[string]string{
-		"a cut runs":       "once 60 1; wait 2; set 20; serves 20",
-		"a repeated cut":   "commit 50; set 20; once 80 1; wait 2; commit 20; serves 20",
-		"a restore":        "set 20; plan 60 4; backup; set 10; restore; wait 5; serves 10",
-		"a raise":          "once 60 1; wait 2; set 100 ! hoist cluster finalize",
-		"a postponed ramp": "commit-ramp 50 -1 100 4; set 10; commit-ramp 50 -1 100 6 ! hoist cluster finalize; serves 10",
 	})
 }

@@ -28,9 +28,6 @@ func setPlanChoice(w *checkedWrite, p *fsm.Proposal, cmd fsm.Command) error {
 				"approvers must see this choice; make it when you open, edit or approve the request")
 		}
 	}
-	if p.KeepsPlans && !w.Before.CanKeepPlans() {
-		return w.Target.Annotate(unfinalizedError("the write would hold the plans that you want to keep"))
-	}
 	return nil
 }
 

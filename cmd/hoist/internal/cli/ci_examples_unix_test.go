@@ -3,7 +3,6 @@
 package cli
 
 import (
-	"fmt"
 	"os"
 	"path/filepath"
 	"strings"
@@ -51,141 +50,73 @@ func startWorkloadServer(t *testing.T, bindings string) (url string) {
 	return url
 }
 
-// startReleasedPipeline starts a server for a pipeline that was copied from the previous release, after the upgrade step of the changelog.
-func startReleasedPipeline(t *testing.T, platform string) *ciRunner {
-	r, folder := newCIRunner(t), filepath.Join("testdata/pipelines-a90cfae", platform)
-	bindings := strings.Replace(r.bindingsIn(folder), "    bindings:", "    logins: {ann: ann@example.com}\n    bindings:", 1)
-	r.usePipelineIn(folder, startWorkloadServer(t, bindings))
-	r.isReleased = true
-	createToken(t, "ann@example.com", "approver")
-	return r
+// startExample starts a server for an example pipeline, whose repository has the shop's files on its main branch.
+func startExample(t *testing.T, platform string) shopTeam {
+	s, example := shopTeam{newCIRunner(t), ciPlatforms[platform]}, filepath.Join("../../../../examples", platform)
+	s.usePipelineIn(example, startWorkloadServer(t, s.bindingsIn(example)))
+	for _, environment := range []string{"staging", "production"} {
+		require.NoError(t, writeFileInDir(s.origin, "flags/"+environment+"/flags.yaml", shopFiles))
+	}
+	s.git(s.origin, "add", ".")
+	s.git(s.origin, "commit", "-m", "Add the flags")
+	require.Regexp(t, `go install github.com/hoistflags/hoist/cmd/hoist@v\d`, s.run("push", "main", 0).log)
+	return s
 }
 
-// commitFlag commits a flag to a branch, and returns the event of the push.
-func (r *ciRunner) commitFlag(branch, key, variant string) ciEvent {
-	r.git(r.origin, "checkout", "-B", branch)
-	require.NoError(r.t, os.MkdirAll(filepath.Join(r.origin, "flags"), 0o700))
-	require.NoError(r.t, os.WriteFile(filepath.Join(r.origin, "flags", key+".yaml"),
-		fmt.Appendf(nil, "flags: [{key: %s, type: boolean, enabled: true, default: %q}]", key, variant), 0o600))
-	r.git(r.origin, "add", ".")
-	r.git(r.origin, "commit", "-m", key+" serves "+variant)
-	return ciEvent{kind: "push", branch: branch, commit: r.git(r.origin, "rev-parse", "HEAD")}
+// commitEdit commits an edit of production's file to a branch that starts at main, and returns the event of the push.
+func (s shopTeam) commitEdit(branch, before, after string) ciEvent {
+	s.git(s.origin, "checkout", "-B", branch, "main")
+	flagFile{s.t, filepath.Join(s.origin, "flags", "production", "flags.yaml")}.replace(before, after)
+	s.git(s.origin, "commit", "--all", "-m", "Edit production")
+	s.git(s.origin, "checkout", "main")
+	return ciEvent{kind: "push", branch: branch, commit: s.git(s.origin, "rev-parse", branch)}
 }
 
-func TestCIExamples_ReleasedPipelinesFollowMainBranch_Long(t *testing.T) {
-	for platform, runPipeline := range ciPlatforms {
+func (s shopTeam) runEvent(e ciEvent, code int) ciResult {
+	s.t.Helper()
+	result := s.runPipeline(s.ciRunner, e)
+	require.Equal(s.t, code, result.code, result.log)
+	return result
+}
+
+func TestCIExamples_LateJobsApplyHeadOfMain_Long(t *testing.T) {
+	for platform := range ciPlatforms {
 		t.Run(platform, func(t *testing.T) {
 			t.Parallel()
-			r := startReleasedPipeline(t, platform)
-			run := func(e ciEvent, code int) ciResult {
-				t.Helper()
-				result := runPipeline(r, e)
-				require.Equal(t, code, result.code, result.log)
-				return result
-			}
-			applyOnlyRequest := func() {
-				t.Helper()
-				open := listOpenRequests(t)
-				require.Len(t, open, 1)
-				mustRun(t, "change", "approve", open[0])
-				hoisttest.WaitFor(t, "the approval applies the request", func() bool { return len(listOpenRequests(t)) == 0 })
-			}
-			served := func(key string) string {
-				return strings.Fields(strings.Split(mustRun(t, "eval", key), "\n")[1])[2]
-			}
-
-			first := r.commitFlag("main", "checkout", "on")
-			require.Regexp(t, `go install github.com/hoistflags/hoist/cmd/hoist@v\d`, run(first, 0).log)
-			applyOnlyRequest()
-			require.Equal(t, "on", served("checkout"))
-
-			// Two quick merges, whose jobs start in the wrong order.
-			older, newer := r.commitFlag("main", "checkout", "off"), r.commitFlag("main", "search", "on")
-			merge := run(newer, 0)
+			s := startExample(t, platform)
+			older, newer := s.commitEdit("main", "value: 5", "value: 6"), s.commitEdit("main", "value: 6", "value: 7")
+			merge := s.runEvent(newer, 0)
 			require.NotContains(t, merge.log, "go install", "hoist is cached")
-			request := listOpenRequests(t)
 			require.NotEmpty(t, merge.group)
-			require.Equal(t, merge.group, run(older, 0).group)
-			require.Equal(t, request, listOpenRequests(t))
-			applyOnlyRequest()
-			require.Equal(t, []string{"off", "on"}, []string{served("checkout"), served("search")})
+			require.Equal(t, merge.group, s.runEvent(older, 0).group)
+			requireLimit(t, "7")
+			require.NotEqual(t, merge.group, s.run("schedule", "main", 0).group, "a nightly run must not replace a waiting merge")
+		})
+	}
+}
 
-			// A re-run of an old job requests nothing.
-			run(first, 0)
-			require.Empty(t, listOpenRequests(t))
-
-			// A second merge replaces the open request, and the revert of both merges cancels it.
-			run(r.commitFlag("main", "checkout", "on"), 0)
-			request = listOpenRequests(t)
-			reverted := r.commitFlag("main", "search", "off")
-			run(reverted, 0)
-			require.Len(t, listOpenRequests(t), 1)
-			require.NotEqual(t, request, listOpenRequests(t))
-			nightly := ciEvent{kind: "schedule", branch: "main", commit: reverted.commit}
-			require.NotEqual(t, merge.group, run(nightly, 0).group, "a nightly run must not replace a waiting merge")
-			require.Empty(t, r.git(r.origin, "branch", "--list", "flags-drift"), "an export would revert the open request")
-			r.git(r.origin, "revert", "--no-edit", "HEAD", "HEAD~")
-			nightly.commit = r.git(r.origin, "rev-parse", "HEAD")
-			run(ciEvent{kind: "push", branch: "main", commit: nightly.commit}, 0)
-			require.Empty(t, listOpenRequests(t))
-			run(nightly, 0)
-
-			// The nightly run proposes drift, without the items and the user keys that the files lack.
-			mustRun(t, "env", "policy", "--protected=false")
-			mustRunLine(t, "flag create private")
-			mustRunLine(t, "flag target search on customer@example.com")
-			mustRunLine(t, "flag disable search")
-			proposed := run(nightly, 0).log + run(nightly, 0).log
-			require.Equal(t, map[string]int{"github": 1}[platform], strings.Count(proposed, "gh pr create"))
-			exported := r.git(r.origin, "diff", "main", "flags-drift")
-			require.Contains(t, exported, "enabled: false")
-			require.NotRegexp(t, "private|customer", exported)
-			mustRunLine(t, "flag enable search")
-			r.git(r.origin, "merge", "flags-drift")
-			run(ciEvent{kind: "push", branch: "main", commit: r.git(r.origin, "rev-parse", "HEAD")}, 0)
-			require.Empty(t, listOpenRequests(t), "the export neither repeats the disable nor removes the target")
-			r.git(r.origin, "checkout", "flags-drift~", "--", "flags")
-			mustRunLine(t, "flag disable search")
-			r.git(r.origin, "commit", "-m", "enable search")
-			conflicting := ciEvent{kind: "push", branch: "main", commit: r.git(r.origin, "rev-parse", "HEAD")}
-			require.Contains(t, run(conflicting, failure.ExitConflict).log, "flag search was changed")
-
-			// That conflict is not exported, and fails no review of another item.
-			conflicting.kind = "schedule"
-			require.Contains(t, run(conflicting, 0).log, "kept an edit that was not applied")
-			require.Empty(t, r.git(r.origin, "branch", "--list", "flags-drift"))
-			other := r.commitFlag("other", "checkout", "on")
-			other.kind = "review"
-			require.Contains(t, run(other, 0).log, "not caused by these edits: flag search")
-			same := r.commitFlag("other", "search", "off")
-			same.kind = "review"
-			require.Contains(t, run(same, failure.ExitFailed).log, "the files would undo that")
-			r.git(r.origin, "checkout", "main")
-			mustRunLine(t, "flag enable search")
-			mustRun(t, "env", "policy", "--protected")
-
-			// A review shows the differences. A fork's files are only validated.
-			review := r.commitFlag("feature", "wishlist", "on")
+func TestCIExamples_ReviewsCannotWrite_Long(t *testing.T) {
+	for platform := range ciPlatforms {
+		t.Run(platform, func(t *testing.T) {
+			t.Parallel()
+			s := startExample(t, platform)
+			review := s.commitEdit("feature", "flags:\n", "flags:\n  - {key: wishlist, type: boolean, default: \"on\"}\n")
 			review.kind = "review"
-			require.Contains(t, run(review, 0).log, "wishlist")
-			if platform == "gitlab" { // GitHub checks out the merged result itself
-				r.git(r.origin, "checkout", "main")
-				run(r.commitFlag("main", "taxes", "on"), 0)
-				applyOnlyRequest()
-				require.NotContains(t, run(review, 0).log, "- flag taxes", "the branch began before that merge")
-			}
-			review.fork = true
-			require.NotContains(t, run(review, 0).log, "wishlist")
-			invalid := r.commitFlag("feature", "wishlist", "typo")
-			invalid.kind, invalid.fork = "review", true
-			require.Contains(t, run(invalid, failure.ExitFailed).log, "typo")
+			require.Contains(t, s.runEvent(review, 0).log, "wishlist")
 
-			// A review that edits the pipeline cannot write.
-			r.pipeline = strings.Replace(r.pipeline, "hoist validate flags --allow-external", "hoist flag kill search -e production", 1)
-			run(review, map[string]int{"github": failure.ExitFailed, "gitlab": failure.ExitDenied}[platform])
+			// A fork's files are only validated.
+			review.fork = true
+			require.NotContains(t, s.runEvent(review, 0).log, "wishlist")
+			invalid := s.commitEdit("invalid", `default: "off"`, `default: "typo"`)
+			invalid.kind, invalid.fork = "review", true
+			require.Contains(t, s.runEvent(invalid, failure.ExitFailed).log, "typo")
+
+			// A review can edit the pipeline itself.
+			s.pipeline = strings.Replace(s.pipeline, `hoist validate "flags/$env" --allow-external`, `hoist flag kill checkout -e "$env"`, 1)
+			s.runEvent(review, map[string]int{"github": failure.ExitFailed, "gitlab": failure.ExitDenied}[platform])
 			review.fork = false
-			require.Contains(t, run(review, failure.ExitDenied).log, "viewer")
-			require.Equal(t, "on", served("search"))
+			require.Contains(t, s.runEvent(review, failure.ExitDenied).log, "viewer")
+			require.Equal(t, "true", servedTo(t, "sam", "checkout"))
 			require.Empty(t, listOpenRequests(t))
 		})
 	}

@@ -34,8 +34,7 @@ type shopTeam struct {
 
 func (s shopTeam) run(kind, branch string, code int) ciResult {
 	s.t.Helper()
-	result := s.runPipeline(s.ciRunner, ciEvent{kind: kind, branch: branch, commit: s.git(s.origin, "rev-parse", branch)})
-	require.Equal(s.t, code, result.code, result.log)
+	result := s.runEvent(ciEvent{kind: kind, branch: branch, commit: s.git(s.origin, "rev-parse", branch)}, code)
 	require.True(s.t, kind == "schedule" || !result.mayPush, "only the nightly job may write to the repository")
 	return result
 }

@@ -52,8 +52,6 @@ type ciRunner struct {
 	origin   string // the repository
 	tools    string // the folder of go and gh
 	caches   string // has one folder per cache key
-
-	isReleased bool // the pipeline was copied from an earlier release
 }
 
 func newCIRunner(t *testing.T) *ciRunner {
@@ -245,11 +243,8 @@ func (r *ciRunner) runGitHub(e ciEvent) (result ciResult) {
 	return result
 }
 
-// requireGoVersion checks that a current pipeline installs the Go release that go.mod names.
+// requireGoVersion checks that a pipeline installs the Go release that go.mod names.
 func (r *ciRunner) requireGoVersion(version string) {
-	if r.isReleased {
-		return
-	}
 	module, err := os.ReadFile("../../../../go.mod")
 	require.NoError(r.t, err)
 	require.Contains(r.t, string(module), "\ngo "+version+".")

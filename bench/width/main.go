@@ -62,7 +62,7 @@ func (o *options) run() (err error) {
 		if err != nil {
 			return err
 		}
-		sites = append(sites, &site{name: o.baseline, binary: binary, isBaseline: true, scale: o.large})
+		sites = append(sites, &site{name: o.baseline, binary: binary, scale: o.large})
 	}
 	defer func() {
 		for _, s := range sites {

@@ -28,7 +28,6 @@ import (
 // site is an installation on one server process.
 type site struct {
 	name, binary string
-	isBaseline   bool // the binary is that of another commit
 	scale        int
 	dir          string // holds the data directory, and the files of the CLI
 	server       launcher.Server
@@ -143,12 +142,7 @@ func (s *site) do(step string) (string, error) {
 	}
 	ctx, cancel := context.WithTimeout(context.Background(), 5*time.Minute)
 	defer cancel()
-	out, err := harness.Request(ctx, method, "http://"+s.server.HTTP+path, token, body)
-	if s.isBaseline && err != nil && strings.Contains(out, "/controls: unknown field") {
-		// The schedules of earlier releases lack the field, and control the default without it.
-		return harness.Request(ctx, method, "http://"+s.server.HTTP+path, token, strings.Replace(body, `,"controls":"default"`, "", 1))
-	}
-	return out, err
+	return harness.Request(ctx, method, "http://"+s.server.HTTP+path, token, body)
 }
 
 // runCommand runs the CLI. An argument with spaces is in double quotes.

@@ -76,11 +76,12 @@ bin/gotestsum:
 bin/golangci-lint:
 	$(CACHED) go_tool tools github.com/golangci/golangci-lint/v2/cmd/golangci-lint
 
+SUITES = units openfeature conformance-short
 test: build bin/gotestsum ## Run the Go tests, and the OpenFeature conformance suite where its data is present
-	@HOIST_BINARY=$(abspath $(BIN)) $(MAKE) --no-print-directory -k -j 2 units openfeature
+	@HOIST_BINARY=$(abspath $(BIN)) $(MAKE) --no-print-directory -k -j 2 $(SUITES)
 
 # Fewer garbage collections save CPU time, in the compiler and in tests.
-build install fmt units openfeature test-long frameworks-go race-build dist: export GOGC = 400
+build install fmt units openfeature conformance-short test-long frameworks-go race-build dist: export GOGC = 400
 units:
 	packages=$$(GO='$(GO)' tools/test-packages.sh short) && $(TEST) $(PARALLEL) $(PACKAGES) -timeout 20m -skip '_Long$$' $$packages
 
@@ -89,9 +90,12 @@ test-long: build ## Run the slow Go tests, whose names end in _Long
 	packages=$$(GO='$(GO)' tools/test-packages.sh long) && HOIST_BINARY=$(abspath $(BIN)) $(TEST) $(PARALLEL) -p 5 -timeout 20m \
 		-run '_Long$$' -skip '^Test(Processes_)?RandomFaults_|EveryRelease' $$packages
 
-# -count=1: go test does not see that the hoist which these tests start has changed. `make conformance` runs the skipped tests.
 openfeature:
 	cd transport/openfeature && $(TEST) $(PARALLEL) ./...
+
+# -count=1: go test does not see that the hoist which these tests start has changed. `make conformance` runs the skipped tests.
+.PHONY: conformance-short
+conformance-short:
 	cd conformance && $(TEST) -short -count=1 -skip '^TestRoutes_' .
 
 .PHONY: race-build

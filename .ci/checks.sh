@@ -11,21 +11,26 @@
 #        others leave, so their checks must not depend on real time.
 # NEEDS  Programs without which the check is skipped, and what .ci/install.sh provides. "hoist" selects the check "build" too.
 
+# hoist's dependencies are compiled during the checks above "build".
 check gofmt           first   -    -                                   check_format
 check web             first   -    npm                                 check_web_dist
 check checkgenerate   first   -    npx                                 make_target checkgenerate
-check build           first   -    -                                   make --no-print-directory build
 check docs            first   -    npm,micromamba                      make_target docs
+check build           first   -    -                                   make --no-print-directory build
+
+# The linters use the time in which both suites wait. The check "conformance" includes the tests that "test" omits here.
 check lint            first   low  -                                   make_slow_target lint
-check test            first   go   hoist,servers                       make_slow_target test
+check compat-build    first   low2 -                                   build_previous_release
+check test            first   go   hoist,servers                       make_slow_target test SUITES='units openfeature'
+check test-long       first   go   hoist,servers                       make_target test-long
 check manual          named   -    hoist                               go_test -run '^Test(Manual|Glossary|ShellExamples)_' ./docs ./cmd/hoist/internal/program
 
-check test-long       always  go   hoist,servers                       make_target test-long
-check compat-build    always  low  -                                   build_previous_release
 check chaos           always  -    hoist,servers                       make_target chaos DURATION=40s
 
+# The queue "sdk" is the longer one, and only its last check uses the build of the Python SDK.
 check tools           always  go   -                                   test_tools
-check rest            always  go   hoist,python3                       make_target rest
+check sdk-python      always  go   hoist,python3                       make_target sdk-python
+check rest            changed go   hoist,python3                       make_target rest
 check conformance     always  go   hoist,servers                       make_target conformance
 check terraform       changed go   hoist,servers,tofu                  make_target terraform
 check chart           changed go   servers,helm,python3                make_slow_target chart
@@ -37,13 +42,12 @@ check packages        changed go   debian,root                         check_pac
 check sdk-go          always  sdk  hoist                               make_target sdk-go
 check sdk-java        always  sdk  hoist,mvn                           make_target sdk-java
 check sdk-node        always  sdk  hoist,npm                           make_target sdk-node -o sdk-nextjs
-check sdk-python      always  sdk  hoist,python3                       make_target sdk-python
 check sdk-browser     always  sdk  hoist,debian,npm,chromium           make_target sdk-browser
 check same-answers    always  sdk  npm,python3                         make_target same-answers
 check sdk-nextjs      changed sdk  hoist,npm                           make_target sdk-nextjs
 check page-nextjs     changed sdk  hoist,debian,npm,chromium           make_target page-nextjs
 check sdk-releases    always  sdk  hoist,npm,python3                   make_target sdk-releases
-check frameworks      always  sdk  hoist,npm,python3,mvn               make_target frameworks
+check frameworks      changed sdk  hoist,npm,python3,mvn               make_target frameworks
 check checkweb        always  sdk  hoist,servers,npm,python3,chromium  make_slow_target checkweb -o web
 check contract        always  sdk  hoist,debian,oldest,npm,python3     run_contract_tests
 
@@ -84,7 +88,8 @@ paths manual        '*.md' examples
 paths lint          '*.sh' .ci .golangci.yml tools 'bench/*.py' 'bench/*.mjs' ':!tools/docs'
 paths test          go.mod go.sum Makefile
 paths tools         .ci tools/{cached,check,previous-release,test-packages}.sh
-paths rest          conformance/rest
+paths rest          conformance/rest examples/shop transport/{apierror,rest,routes.go} transport/internal/{problem,restapi} \
+	internal/format/schema transport/proto ':!transport/proto/hoist/v1/sync.proto'
 paths conformance   conformance/{java,node,python} examples/{proxies,react-page} README.md docs/getting-started.md \
 	docs/guides/{api,event-export,triggers}.md docs/operations/install.md
 paths terraform     deploy/terraform
@@ -97,8 +102,9 @@ paths sdk-browser   sdk/browser
 paths importers     conformance/engines internal/importer
 paths sdk-nextjs    examples/nextjs-app sdk/node/test/nextjs.ts
 paths page-nextjs   examples/nextjs-app/package.json sdk/browser/src/{caught-errors,errors,react}.ts 'sdk/browser/test/*nextjs*'
-paths frameworks    sdk/frameworks sdk/node/src/middleware.ts sdk/python/src/hoistflags/_{asgi,middleware,wsgi}.py 'sdk/java/*/HoistFilter.java' \
-	sdk/java/spring-boot-starter docs/guides/sdk-{go,java,node,python}.md
+paths frameworks    sdk/frameworks docs/guides/sdk-{go,java,node,python}.md transport/client/{context,grpc_status,middleware,requests}.go \
+	'sdk/node/src/'{middleware,request}'*' 'sdk/python/src/hoistflags/_'{asgi,middleware,request,uwsgi,wsgi}'*' \
+	'sdk/java/src/main/*/'{HoistFilter,Request}'*' sdk/java/spring-boot-starter
 paths contract      sdk/contract examples/cluster/haproxy.cfg
 paths race-build    'cluster/*.go'
 paths race-cluster  'cluster/*.go'

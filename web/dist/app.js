@@ -1,1 +1,1 @@
-import"./chunk-5ESWVJF4.js";
+import"./chunk-APAAW2RJ.js";

@@ -18,7 +18,7 @@ import { cacheFlag, flags, staleSeconds, sessionEnded } from "../server/store";
 import { dryRun, isProtected, reportWrite, write } from "../server/write";
 import { missingRole } from "../shared/permissions";
 import { ActionButton } from "../parts/act";
-import { api, ApiError, isTransient, mayHaveApplied } from "../server/api";
+import { api, ApiError } from "../server/api";
 import { without } from "./draft";
 import { useLoaded } from "../server/loaded";
 
@@ -96,11 +96,12 @@ function describeSkipped(skipped: Record<string, string> = {}): string {
 
 /** kill kills all of the flags that can be killed in one write. It never waits for the effect, and works without it. */
 export function kill(env: string, keys: string[], done?: () => void): void {
-  const [request, isBulk] = [selectionOf(env, keys), keys.length > 1];
+  const isBulk = keys.length > 1;
+  const request = { ...selectionOf(env, keys), skipUnkillable: isBulk || undefined };
   const skipped = signal<Record<string, string>>({});
   const killable = () => without(keys, Object.keys(skipped.value));
   const preview = async () => {
-    const written = await dryRun("FlagService/Kill", { ...request, skipUnkillable: isBulk || undefined });
+    const written = await dryRun("FlagService/Kill", request);
     skipped.value = written.skipped ?? {};
     return isBulk ? namingFlags(written) : written;
   };
@@ -136,14 +137,7 @@ export function kill(env: string, keys: string[], done?: () => void): void {
     describeFailure: describeFailedKill,
     shows: "stop",
     act: async (reason) => {
-      const send = (skipUnkillable?: true) => write("FlagService/Kill", { ...request, reason, skipUnkillable, write: { comment: reason } });
-      // During an upgrade, an older server would reject the option, so only a kill that needs it has it.
-      const killed = await send().catch((e: unknown) => {
-        if (!isBulk || isTransient(e) || mayHaveApplied(e)) {
-          throw e;
-        }
-        return send(true);
-      });
+      const killed = await write("FlagService/Kill", { ...request, reason, write: { comment: reason } });
       cacheFlag(env, killed.state);
       trackKill(env, killed.keys ?? keys, killed.receipt);
       if (killed.skipped) {

@@ -1,1 +1,0 @@
-import{b as o,c as r}from"./chunk-FYGJW5OW.js";import"./chunk-Q7WPTY55.js";import"./chunk-VW4HIPUM.js";import"./chunk-K7VWBM6O.js";import"./chunk-H3QCFJ35.js";import"./chunk-MNRB3UJE.js";import"./chunk-NVHBDLTB.js";import"./chunk-EEGYJNZ6.js";import"./chunk-5ESWVJF4.js";export{r as Experiment,o as State};

@@ -1,1 +1,0 @@
-import{a as o,b as r,c as m,d as p,e as t}from"./chunk-YVBO4RED.js";import"./chunk-EEGYJNZ6.js";import"./chunk-5ESWVJF4.js";export{o as createFlag,p as createTurnedOff,m as editNewFlag,t as newFlag,r as takenKeyError};

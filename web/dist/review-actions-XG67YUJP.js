@@ -1,1 +1,0 @@
-import{a as o,b as r}from"./chunk-LN3WMEG6.js";import"./chunk-UILQXK6E.js";import"./chunk-H3QCFJ35.js";import"./chunk-T4BBJSKR.js";import"./chunk-6XSJVXNA.js";import"./chunk-MNRB3UJE.js";import"./chunk-NVHBDLTB.js";import"./chunk-EEGYJNZ6.js";import"./chunk-5ESWVJF4.js";export{r as ReviewActions,o as confirmCancel};

@@ -1,1 +1,0 @@
-import{a as o,b as r,c as m}from"./chunk-T4BBJSKR.js";import"./chunk-6XSJVXNA.js";import"./chunk-MNRB3UJE.js";import"./chunk-NVHBDLTB.js";import"./chunk-EEGYJNZ6.js";import"./chunk-5ESWVJF4.js";export{o as editActions,r as editAlternative,m as unblockActions};

@@ -115,11 +115,11 @@ func readDefects() []defect {
 			scenario: "linearizable read on an isolated follower", invariants: []int{chaos.Linearizable}},
 		{name: "read-before-first-commit", symptom: "a leader reads before it knows what was committed",
 			folder: "cluster", edits: []sourceEdit{
-				{`if err := t.node.proposeSystem(ctx, command, provisional.now()); err != nil {`, `if PLANTED {
-					t.node.runBackground(func() { _ = t.node.proposeSystem(t.node.ctx, command, provisional.now()) })
-					return &leadership{term: term, clock: provisional}, nil
+				{`if err := t.node.proposeSystem(ctx, command, l.clock.now()); err != nil {`, `if PLANTED {
+					t.node.runBackground(func() { _ = t.node.proposeSystem(t.node.ctx, command, l.clock.now()) })
+					return l, nil
 				}
-				if err := t.node.proposeSystem(ctx, command, provisional.now()); err != nil {`},
+				if err := t.node.proposeSystem(ctx, command, l.clock.now()); err != nil {`},
 			},
 			scenario: "read at an election", invariants: []int{chaos.Linearizable}},
 		{name: "silent-restore", symptom: "subscribers are not told of a restored state",
@@ -182,9 +182,9 @@ func rolloutDefects() []defect {
 			scenario: "abort", invariants: []int{chaos.AbortIsFinal}},
 		{name: "own-clock-believed", symptom: "a new leader believes its own clock",
 			folder: "cluster", edits: []sourceEdit{
-				{`correction := t.node.peers.clockCorrection()`, `correction := t.node.peers.clockCorrection()
+				{`at, offset, known := t.node.peers.majorityTime()`, `at, offset, known := t.node.peers.majorityTime()
 				if PLANTED {
-					correction = 0
+					at, offset = at.Add(-offset), 0
 				}`},
 			},
 			scenario: "failover to a wrong clock", invariants: []int{chaos.FullHolds}},
@@ -450,10 +450,10 @@ func regressionDefects() []defect {
 		{name: "mean-of-two-clocks", symptom: "a new leader takes the mean of its own wrong clock and one other", folder: "cluster",
 			edits: []sourceEdit{
 				{
-					"return all[(len(all)-1)/2]",
-					"if PLANTED && len(all)%2 == 0 {\nreturn (all[len(all)/2-1] + all[len(all)/2]) / 2\n}\nreturn all[(len(all)-1)/2]",
+					"quorum := voters/2 + 1\n\tif len(offsets) < quorum {",
+					"if PLANTED && len(offsets) == 2 {\nreturn (offsets[0] + offsets[1]) / 2, true\n}\nquorum := voters/2 + 1\nif len(offsets) < quorum {",
 				},
 			},
-			test: "TestMedianOffset_RequiresMajority"},
+			test: "TestMajorityOffset_IsReachedByMajority"},
 	}
 }

@@ -106,7 +106,10 @@ func (t Trial) pickNemeses(rng *rand.Rand) []Nemesis {
 	all := Nemeses()
 	found := []Nemesis{all[rng.IntN(len(all))]}
 	if rng.IntN(2) == 0 {
-		found = append(found, all[rng.IntN(len(all))])
+		// Two wrong clocks can be a majority, which the cluster's time rightly follows.
+		if second := all[rng.IntN(len(all))]; second.Group != "clock" || found[0].Group != "clock" {
+			found = append(found, second)
+		}
 	}
 	return found
 }

@@ -25,7 +25,8 @@ type leadership struct {
 	term       uint64
 	onlyVoter  atomic.Bool // this is the only voter, so its data is always current
 	firstTerm  bool        // this is the cluster's first term
-	clock      clock
+	clock      *clock
+	clockLag   clockLag  // owned by runPeriodicTasks
 	checked    uint64    // index of the last checksum proposed; owned by runPeriodicTasks
 	announced  int       // pending state version that was last logged; owned by runPeriodicTasks
 	divergedAt time.Time // when a member first reported a different epoch, or zero; owned by runPeriodicTasks
@@ -138,17 +139,18 @@ func (t *termRunner) establish(ctx context.Context) (*leadership, error) {
 	if state.ClusterID() == "" {
 		command.ClusterID, command.Epoch = uuid.NewString(), uuid.NewString()
 	}
-	correction := t.node.peers.clockCorrection()
-	provisional := newClock(t.node.cfg.Hooks.Wall(), correction, state.Now())
-	if err := t.node.proposeSystem(ctx, command, provisional.now()); err != nil {
+	l := &leadership{term: term, firstTerm: command.ClusterID != ""}
+	l.clock, l.clockLag.isConfirmed = t.startClock(ctx, state.Now())
+	if err := ctx.Err(); err != nil {
+		return nil, err
+	}
+	if err := t.node.proposeSystem(ctx, command, l.clock.now()); err != nil {
 		return nil, err
 	}
 	if got := t.node.cfg.Store.State().EstablishedTerm(); got != term {
 		return nil, fmt.Errorf("term %d is established, not %d", got, term)
 	}
-	// Entries of earlier leaders have just been applied and may have advanced the state's time past the provisional clock.
-	l := &leadership{term: term, firstTerm: command.ClusterID != ""}
-	l.clock = newClock(t.node.cfg.Hooks.Wall(), correction, t.node.cfg.Store.State().Now())
+	l.clock.advanceTo(t.node.cfg.Store.State().Now()) // entries of earlier leaders have just been applied
 	if err := t.activateLiveVersion(ctx, l); err != nil {
 		return nil, err
 	}
@@ -218,7 +220,7 @@ func (t *termRunner) runTerm(ctx context.Context, l *leadership) {
 	announcing.Wait()
 }
 
-// runPeriodicTasks updates the membership and the state version once a second, and proposes a checksum once a minute.
+// runPeriodicTasks updates the clock, the membership and the state version once a second, and proposes a checksum once a minute.
 func (t *termRunner) runPeriodicTasks(ctx context.Context, l *leadership) {
 	members := time.NewTicker(time.Second)
 	defer members.Stop()
@@ -228,6 +230,7 @@ func (t *termRunner) runPeriodicTasks(ctx context.Context, l *leadership) {
 		var err error
 		select {
 		case <-members.C:
+			t.followMajorityTime(l)
 			if err = t.node.membership.updateMembers(ctx, l); err == nil {
 				err = t.raiseVersion(ctx, l)
 			}
@@ -251,8 +254,8 @@ func (n *Node) Leading() (term uint64, ok bool) {
 	return 0, false
 }
 
-// Changed returns a channel that is closed when this node's leadership or the known leader changes. To avoid missing a change, get the
-// channel before calling Leading.
+// Changed returns a channel that is closed when this node's leadership or the known leader changes, or Now jumps forward. To avoid missing
+// a change, get the channel before calling Leading.
 func (n *Node) Changed() <-chan struct{} { return n.changed.wait() }
 
 // Now returns the clock with which the leader timestamps entries. On other nodes it returns the time that the state has reached.

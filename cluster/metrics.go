@@ -13,7 +13,7 @@ type metrics struct {
 	unknown   prometheus.Counter       // writes that ended in UNKNOWN_OUTCOME
 	fenced    prometheus.Counter       // rejected commands from the rollout controller of an earlier term
 	abandoned prometheus.Gauge         // see Node.await
-	offset    prometheus.Gauge         // see peers.clockCorrection
+	offset    prometheus.Gauge         // see peerMonitor.majorityTime
 	restarts  prometheus.Counter       // see raftRunner.restartRaft
 }
 
@@ -42,7 +42,7 @@ func newMetrics() *metrics {
 			Help: "Raft operations whose caller stopped waiting. If it does not return to 0, the disk hangs: restart the server."}),
 		offset: prometheus.NewGauge(prometheus.GaugeOpts{
 			Name: "hoist_clock_offset_seconds",
-			Help: "Median of the peers' wall clocks minus this server's. Beyond 1 s repair the time synchronisation: schedules follow the leader's clock.",
+			Help: "The time of a majority of the voters' wall clocks minus this server's. Beyond 1 s, repair the time synchronization.",
 		}),
 		restarts: prometheus.NewCounter(prometheus.CounterOpts{
 			Name: "hoist_raft_restarts_total",
@@ -75,7 +75,7 @@ func (s startup) registerMetrics(r prometheus.Registerer) error {
 		s.metrics.offset,
 		s.metrics.restarts,
 		gauge("hoist_cluster_time_offset_seconds",
-			"The cluster's time minus the median of the voters' wall clocks. Beyond 5 s, schedules run early or late: run hoist doctor.",
+			"The cluster's time minus that of a majority of the voters' wall clocks. Above 5 s, schedules run early: run hoist doctor.",
 			func() float64 {
 				offset, _ := s.TimeOffset()
 				return offset.Seconds()

@@ -113,26 +113,52 @@ func TestCommonVersion_RequiresSupportOnAllServers(t *testing.T) {
 	}
 }
 
-func TestMedianOffset_RequiresMajority(t *testing.T) {
-	require.Zero(t, medianOffset([]time.Duration{time.Hour}, 5))
-	require.Equal(t, time.Hour, medianOffset([]time.Duration{time.Hour, time.Hour}, 3))
-	require.Zero(t, medianOffset([]time.Duration{time.Hour, 0}, 3))
-	require.Equal(t, -time.Hour, medianOffset([]time.Duration{-time.Hour}, 3), "of two that disagree the earlier")
-	require.Zero(t, medianOffset([]time.Duration{time.Hour}, 3), "of two that disagree the earlier")
+func TestMajorityOffset_IsReachedByMajority(t *testing.T) {
+	for _, c := range []struct {
+		offsets []time.Duration
+		voters  int
+		want    time.Duration
+	}{
+		{[]time.Duration{0}, 1, 0},
+		{[]time.Duration{0, 9, 7}, 3, 7},
+		{[]time.Duration{0, -9}, 3, -9},
+		{[]time.Duration{0, 9}, 3, 0},
+		{[]time.Duration{0, 9, 9}, 5, 0},
+		{[]time.Duration{0, 9, 9, 7}, 5, 7},
+	} {
+		got, known := majorityOffset(c.offsets, c.voters)
+		require.True(t, known)
+		require.Equal(t, c.want, got, "%v of %d", c.offsets, c.voters)
+	}
+	_, known := majorityOffset([]time.Duration{0, 0}, 4)
+	require.False(t, known)
+}
+
+func TestClockLag_StepsByLeastLastingLag(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var l clockLag
+		require.Zero(t, l.observe(time.Hour, false))
+		require.Equal(t, time.Hour, l.observe(time.Hour, true), "the first reading of a term needs no repetition")
+		require.Zero(t, l.observe(time.Minute, true))
+		time.Sleep(followAfter)
+		require.Equal(t, time.Minute, l.observe(time.Hour, true))
+		require.Zero(t, l.observe(time.Hour, true))
+		time.Sleep(followAfter)
+		require.Zero(t, l.observe(time.Hour, false))
+		require.Zero(t, l.observe(time.Hour, true), "the wait starts again after a gap in the readings")
+	})
 }
 
 func TestClock_NeverStartsBeforeState(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		wall := time.UnixMilli(5000)
-		require.GreaterOrEqual(t, newClock(wall, 0, 9000).now(), int64(9000))
-		require.InDelta(t, 5000, newClock(wall, time.Second, 0).now(), 50, "a small offset is not worth a correction")
-		require.InDelta(t, 15000, newClock(wall, 10*time.Second, 0).now(), 50)
+		require.EqualValues(t, 9000, newClock(time.UnixMilli(5000), 9000).now())
+		require.EqualValues(t, 5000, newClock(time.UnixMilli(5000), 1000).now())
 	})
 }
 
 func TestClock_IncludesSuspendedTime(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c := newClock(time.UnixMilli(5000), 0, 0)
+		c := newClock(time.UnixMilli(5000), 0)
 		c.suspendedTime -= time.Hour // simulate a suspension of one hour
 		require.InDelta(t, 5000+time.Hour.Milliseconds(), c.now(), 50)
 	})

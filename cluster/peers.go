@@ -186,7 +186,8 @@ func (m *peerMonitor) watch() {
 		round.Wait()
 		m.node.links.check()
 		m.node.quota.update()
-		m.node.metrics.offset.Set(m.clockCorrection().Seconds())
+		_, offset, _ := m.majorityTime()
+		m.node.metrics.offset.Set(offset.Seconds())
 		m.node.gossip.publishMeta()
 		m.node.keyring.reconnectAfterRemoval()
 		if err := m.node.keyring.adoptDefaultKey(); err != nil {
@@ -295,27 +296,6 @@ func (m *peerMonitor) stopRemoved(s peerState) {
 	}
 	m.node.failf(storage.ExitRemoved,
 		"server %s was removed from cluster %s; to join again, start it with an empty data directory", m.node.id(), s.ClusterID)
-}
-
-// clockCorrection returns the median offset of the voters' clocks from the local clock. Their last readings are advanced by monotonic time,
-// so a jump of the local clock shows immediately.
-func (m *peerMonitor) clockCorrection() time.Duration {
-	if m.node.network == nil {
-		return 0
-	}
-	now := time.Now()
-	var offsets []time.Duration
-	voters := 0
-	for _, s := range m.node.servers() {
-		if s.Suffrage != raft.Voter {
-			continue
-		}
-		voters++
-		if r := m.reports.get(string(s.ID)); r.healthy(now) {
-			offsets = append(offsets, r.wall.Add(now.Sub(r.at)).Sub(m.node.cfg.Hooks.Wall()))
-		}
-	}
-	return medianOffset(offsets, voters)
 }
 
 // handleRequest dispatches a peer's request. It returns nil for a malformed or unknown request.

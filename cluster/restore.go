@@ -159,7 +159,7 @@ func (rs *restorer) amend(ctx context.Context, m Manifest, backup *fsm.State, op
 		}
 	}
 	state, err := restore.Amend(backup, rs.node.cfg.Store.State(), restore.FromBackup(m.At, m.AgeMS), restore.Options(options),
-		rs.node.cfg.Hooks.Wall().UnixMilli())
+		rs.node.Now().UnixMilli())
 	if err != nil {
 		return nil, err
 	}
@@ -187,8 +187,8 @@ func (rs *restorer) replaceState(ctx context.Context, state *fsm.State) (err err
 			OldestVersion: fsm.OldestStateVersion,
 			NewestVersion: fsm.StateVersion,
 		}
-		// The backup's time may be ahead of the local clock, and log time must never decrease.
-		err = rs.node.proposeSystem(ctx, command, max(now, rs.node.cfg.Hooks.Wall().UnixMilli()))
+		// The backup's time may be ahead of the leader's, and log time must never decrease.
+		err = rs.node.proposeSystem(ctx, command, max(now, rs.node.Now().UnixMilli()))
 	}
 	if err != nil {
 		return &model.Error{

@@ -100,10 +100,9 @@ func TestTimeOffset_IsReportedUntilRunbookCorrectsIt(t *testing.T) {
 		requireOffset(0)
 
 		setClocks(time.Minute)
-		requireOffset(-time.Minute)
-		log.requireCount(t, 3, "the cluster's time is 1m behind")
-		require.NoError(t, c.Leader().Node().Transfer(t.Context(), ""))
 		requireOffset(0)
+		log.requireCount(t, 1, "the cluster's time was moved forward")
+		log.requireCount(t, 0, "the cluster's time is")
 
 		setClocks(0)
 		requireOffset(time.Minute)

@@ -294,44 +294,6 @@ func TestDisk_SecondFailureFailsNode(t *testing.T) {
 	})
 }
 
-func TestClock_IgnoresWallClockJumpDuringTerm(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		c := clustertest.Start(t, clustertest.Options{})
-		leader := c.WaitLeader()
-		time.Sleep(3 * time.Second)
-		leader.Skew(time.Hour, 0)
-		_, err := leader.Node().Propose(t.Context(), putFlagProposal(t, "a"))
-		require.NoError(t, err)
-		require.InDelta(t, time.Now().UnixMilli(), leader.State().Now(), 100, "a jump inside a term changes nothing")
-
-		time.Sleep(3 * time.Second) // let the peers' offsets be measured against the new clock
-		other := otherMembers(c, leader)[0]
-		require.NoError(t, leader.Node().Transfer(t.Context(), other.Name))
-		c.Wait("the transfer", 5*time.Second, func() bool { return c.Leader() == other })
-		require.NoError(t, other.Node().Transfer(t.Context(), leader.Name))
-		c.Wait("the transfer back", 5*time.Second, func() bool { return c.Leader() == leader })
-		_, err = leader.Node().Propose(t.Context(), putFlagProposal(t, "b"))
-		require.NoError(t, err)
-		require.InDelta(t, time.Now().UnixMilli(), leader.State().Now(), 100, "an hour off, the median of the members is believed")
-	})
-}
-
-// Peer offsets measured before a clock jump must not make the new clock look correct.
-func TestClock_CorrectsJumpAtElection(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		c := clustertest.Start(t, clustertest.Options{})
-		leader := c.WaitLeader()
-		time.Sleep(3 * time.Second)
-		next := otherMembers(c, leader)[0]
-		next.Skew(time.Hour, 0)
-		require.NoError(t, leader.Node().Transfer(t.Context(), next.Name))
-		c.Wait("the transfer", 5*time.Second, func() bool { return c.Leader() == next })
-		_, err := next.Node().Propose(t.Context(), putFlagProposal(t, "a"))
-		require.NoError(t, err)
-		require.InDelta(t, time.Now().UnixMilli(), next.State().Now(), 100)
-	})
-}
-
 func TestProgress_KillOnIdleClusterSurvivesCrashOfAllNodes(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := clustertest.Start(t, clustertest.Options{})

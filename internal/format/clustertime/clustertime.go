@@ -1,4 +1,4 @@
-// Package clustertime reports a difference between the cluster's time and the wall clocks of its servers.
+// Package clustertime reports a cluster time that is ahead of the wall clocks of its servers.
 package clustertime
 
 import (
@@ -14,15 +14,12 @@ const tolerance = 5 * time.Second
 // Remedy is the advice for a wrong cluster time.
 const Remedy = "synchronize the servers' clocks, then follow docs/operations/operations.md#wrong-cluster-time"
 
-// DescribeOffset describes the cluster's time minus the wall clocks. It returns "" for an offset within the tolerance.
+// DescribeOffset describes the cluster's time minus the wall clocks. It returns "" for an offset within the tolerance, and for a time that
+// is behind, which the leader corrects within seconds.
 func DescribeOffset(offset time.Duration) string {
-	if offset.Abs() <= tolerance {
+	if offset <= tolerance {
 		return ""
 	}
-	direction, effect := "ahead of", "early"
-	if offset < 0 {
-		direction, effect = "behind", "late"
-	}
-	return fmt.Sprintf("the cluster's time is %s %s the servers' clocks, so scheduled work runs %s",
-		duration.Format(offset.Abs().Round(time.Second)), direction, effect)
+	return fmt.Sprintf("the cluster's time is %s ahead of the servers' clocks, so scheduled work runs early",
+		duration.Format(offset.Round(time.Second)))
 }

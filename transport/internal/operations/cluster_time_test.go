@@ -18,7 +18,7 @@ func (n nodeWithTimeOffset) TimeOffset() (time.Duration, bool) { return n.offset
 
 func TestScheduledWrite_WarnsOfWrongClusterTime(t *testing.T) {
 	t.Parallel()
-	for offset, want := range map[time.Duration]string{time.Second: "", time.Hour: "1h ahead of", -time.Hour: "1h behind"} {
+	for offset, want := range map[time.Duration]string{time.Second: "", time.Hour: "1h ahead of", -time.Hour: ""} {
 		f := newFixture(t, func(c *operations.Config) { c.Node = nodeWithTimeOffset{c.Node, offset} })
 		requireWarning(t, "", f.mustPut(dev, booleanFlag(t, "pay")), problem.ClusterTime)
 		later := &writeOptions{StartAt: time.Now().Add(24 * time.Hour).Format(time.RFC3339)}

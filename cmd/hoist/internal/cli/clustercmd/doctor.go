@@ -263,7 +263,7 @@ func (d *diagnosis) checkCutOff(s, member *hoistv1.ClusterStatusResponse) {
 		"%s is cut off: it last heard from the leader %s ago", member.GetNodeName(), duration.Format(age.Round(time.Second)))
 }
 
-// checkClusterTime reports a cluster time that differs from the servers' wall clocks.
+// checkClusterTime reports a cluster time that is ahead of the servers' wall clocks.
 func (d *diagnosis) checkClusterTime(s *hoistv1.ClusterStatusResponse) {
 	if offset := clustertime.DescribeOffset(time.Duration(s.GetClusterTimeOffsetMs()) * time.Millisecond); offset != "" {
 		d.add(cluster.SeverityProblem, clustertime.Remedy, "%s", offset)

@@ -97,6 +97,6 @@ func findingsText(all []cluster.Finding) (text string) {
 func TestDoctor_ReportsWrongClusterTime(t *testing.T) {
 	d := &diagnosis{}
 	d.checkClusterTime(&hoistv1.ClusterStatusResponse{ClusterTimeOffsetMs: 2000})
-	d.checkClusterTime(&hoistv1.ClusterStatusResponse{ClusterTimeOffsetMs: -60_000})
-	require.Equal(t, "the cluster's time is 1m behind the servers' clocks, so scheduled work runs late\n", findingsText(d.findings))
+	d.checkClusterTime(&hoistv1.ClusterStatusResponse{ClusterTimeOffsetMs: 60_000})
+	require.Equal(t, "the cluster's time is 1m ahead of the servers' clocks, so scheduled work runs early\n", findingsText(d.findings))
 }

@@ -9,6 +9,7 @@ import (
 	"os/exec"
 	"runtime"
 	"strings"
+	"sync"
 	"sync/atomic"
 	"syscall"
 	"testing"
@@ -53,7 +54,7 @@ func TestWatchdog_IgnoresStoppedProcess(t *testing.T) {
 }
 
 // In an overloaded server, a write waits for the scheduler after each of its system calls, whereas timers fire on time.
-func TestWatchdog_IgnoresBusyScheduler_Long(t *testing.T) {
+func TestWatchdog_CountsSchedulerPasses_Long(t *testing.T) {
 	if os.Getenv("HOIST_TEST_WRITES") == "" {
 		child := exec.Command(os.Args[0], "-test.run", "^"+t.Name()+"$")
 		child.Env = append(os.Environ(), "HOIST_TEST_WRITES=1", "GOMAXPROCS=1")
@@ -61,23 +62,36 @@ func TestWatchdog_IgnoresBusyScheduler_Long(t *testing.T) {
 		require.NoError(t, err, "%s", out)
 		return
 	}
-	const busyGoroutines, systemCalls = 150, 4
-	var isDone, hasFired atomic.Bool
+	t.Run("slow write", func(t *testing.T) {
+		occupyScheduler(t, 40*time.Millisecond)
+		var hasFired atomic.Bool
+		watched := startWatchdog(func() { hasFired.Store(true) })
+		for range 100 { // the system calls of a large batch
+			runtime.Gosched()
+		}
+		watched.stop()
+		require.False(t, hasFired.Load())
+	})
+	t.Run("hung write", func(t *testing.T) {
+		occupyScheduler(t, 4*time.Millisecond)
+		fired := make(chan struct{})
+		defer startWatchdog(func() { close(fired) }).stop()
+		<-fired
+	})
+}
+
+// occupyScheduler keeps goroutines queued until the test ends, so that each pass through the scheduler takes the given time.
+func occupyScheduler(t *testing.T, pass time.Duration) {
+	const busyGoroutines = 40
+	var busy sync.WaitGroup
+	t.Cleanup(busy.Wait)
 	for range busyGoroutines {
-		go func() {
-			for ; !isDone.Load(); runtime.Gosched() {
-				for began := time.Now(); time.Since(began) < 5*time.Millisecond; {
+		busy.Go(func() {
+			for ctx := t.Context(); ctx.Err() == nil; runtime.Gosched() {
+				for began := time.Now(); time.Since(began) < pass/busyGoroutines; {
 					continue
 				}
 			}
-		}()
+		})
 	}
-	runtime.Gosched()
-	watched := startWatchdog(func() { hasFired.Store(true) })
-	for range systemCalls {
-		runtime.Gosched()
-	}
-	watched.stop()
-	isDone.Store(true)
-	require.False(t, hasFired.Load())
 }

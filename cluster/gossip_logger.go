@@ -9,9 +9,10 @@ import (
 // gossipLog parses the level prefix of memberlist's log lines and drops those below WARN.
 type gossipLog struct{ slog.Handler }
 
-// routineGossipMessages are the prefixes of memberlist's messages about servers that are down or have returned.
+// routineGossipMessages are the prefixes of memberlist's messages about servers that are down, slow or have returned.
 var routineGossipMessages = []string{
 	"Failed to send ", "Failed fallback TCP ping", "Failed to forward ack", "Push/Pull with ", "Refuting ",
+	`discarding stream with unacceptable label ""`, // a peer has closed the connection before it sent anything
 }
 
 // Handle implements slog.Handler.

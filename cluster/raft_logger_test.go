@@ -46,3 +46,12 @@ func TestLibraryLogs_RetriesAppearOnlyAtDebugLevel(t *testing.T) {
 		require.Equal(t, lines, strings.Count(log.String(), `"time":`), log.String())
 	}
 }
+
+func TestGossipLog_ReportsOnlyLabelOfAnotherCluster(t *testing.T) {
+	var log bytes.Buffer
+	gossip := slog.NewLogLogger(gossipLog{slog.NewTextHandler(&log, nil)}, slog.LevelWarn)
+	gossip.Print(`[ERR] memberlist: discarding stream with unacceptable label "": from=127.0.0.1:1`)
+	require.Empty(t, log.String(), "the peer closed the connection before it sent anything")
+	gossip.Print(`[ERR] memberlist: discarding stream with unacceptable label "other": from=127.0.0.1:1`)
+	require.Contains(t, log.String(), "other")
+}

@@ -88,6 +88,11 @@ func From(err error) *Error {
 	if errors.As(err, &f) {
 		return f
 	}
+	if partial, ok := errors.AsType[*PartialResponse](err); ok {
+		f = From(partial.Rejection)
+		f.Message += "; " + partial.silence()
+		return f
+	}
 	var exit *storage.ExitError
 	if errors.As(err, &exit) {
 		return &Error{Code: exit.Code, Message: exit.Detail}

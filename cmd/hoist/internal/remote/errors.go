@@ -4,7 +4,10 @@ package remote
 
 import (
 	"cmp"
+	"context"
 	"errors"
+	"maps"
+	"slices"
 	"strings"
 
 	"connectrpc.com/connect"
@@ -60,6 +63,9 @@ func outcomeUnreported(err error) bool {
 	return code == connect.CodeDeadlineExceeded || code == connect.CodeCanceled || mayHaveCommitted(err)
 }
 
+// isSilence reports whether an attempt ended without a server's response, because of the network or the deadline.
+func isSilence(err error) bool { return outcomeUnreported(err) || failure.HasNetworkOp(err, "dial") }
+
 // isTokenRejected reports whether a server found the token invalid. A server that was rebuilt as a new cluster knows no token.
 func isTokenRejected(err error) bool {
 	return client.Info(err).GetCode() == string(model.KindUnknownToken)
@@ -92,6 +98,8 @@ type callFailures struct {
 	final          error // no other server would accept the call, or its time is over
 	badToken       error
 	badTokenAddr   string
+	telling        failure.PartialResponse // the most telling rejection of all rounds, without Silent
+	hasResponded   map[string]bool         // by address, of the servers that were tried
 
 	// Of the current round.
 	tokenRejections    int
@@ -104,6 +112,10 @@ func (f *callFailures) startRound() {
 }
 
 func (f *callFailures) record(addr string, err error, isWrite bool) {
+	if f.hasResponded == nil {
+		f.hasResponded = map[string]bool{}
+	}
+	f.hasResponded[addr] = f.hasResponded[addr] || !isSilence(err)
 	switch code := client.Info(err).GetCode(); {
 	case isTokenRejected(err):
 		f.badToken, f.badTokenAddr, f.tokenRejections = err, addr, f.tokenRejections+1
@@ -115,11 +127,44 @@ func (f *callFailures) record(addr string, err error, isWrite bool) {
 		f.uncertain, f.isResponseLost = err, f.isResponseLost || IsTemporary(err)
 	case code == "NOT_READY":
 		f.notReady = err
-	case code != "" || errors.Is(err, errStale):
+		f.noteRejection(addr, err)
+	case code != "":
+		f.rejected = err
+		f.noteRejection(addr, err)
+	case errors.Is(err, errStale):
 		f.rejected = err
 	default:
 		f.unreachable = append(f.unreachable, err)
 	}
+}
+
+// noteRejection keeps the latest rejection. That of a server that is only starting replaces no other.
+func (f *callFailures) noteRejection(addr string, err error) {
+	if f.telling.Rejection == nil || client.Info(err).GetCode() != "NOT_READY" {
+		f.telling.Addr, f.telling.Rejection = addr, err
+	}
+}
+
+// explain returns the error to report. If some servers were silent and another has rejected the call, it leads with that rejection.
+func (f *callFailures) explain() error {
+	err, partial := f.mostRelevant(), f.telling
+	if partial.Rejection == nil || errors.Is(err, context.Canceled) {
+		return err
+	}
+	for _, addr := range slices.Sorted(maps.Keys(f.hasResponded)) {
+		if !f.hasResponded[addr] {
+			partial.Silent = append(partial.Silent, addr)
+		}
+	}
+	switch {
+	case isSilence(err) && f.uncertain != nil:
+		return partial.OfSentWrite(err)
+	case len(partial.Silent) > 0 && (isSilence(err) || errors.Is(err, partial.Rejection)):
+		return &partial
+	case isSilence(err):
+		return partial.Rejection
+	}
+	return err
 }
 
 // mostRelevant returns the error of the call. An unknown outcome outranks all others, which would imply that nothing was written.

@@ -117,7 +117,7 @@ func (l *retryLoop) run(ctx context.Context) error {
 			}
 		}
 	}
-	return l.failures.mostRelevant()
+	return l.failures.explain()
 }
 
 // startAttempt sends the call to the next server. It returns a channel that fires when the attempt is to be hedged, or nil.

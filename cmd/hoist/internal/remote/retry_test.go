@@ -1,6 +1,7 @@
 package remote
 
 import (
+	"cmp"
 	"context"
 	"io"
 	"strings"
@@ -12,6 +13,7 @@ import (
 	"connectrpc.com/connect"
 	"github.com/stretchr/testify/require"
 
+	"github.com/hoistflags/hoist/cmd/hoist/internal/failure"
 	"github.com/hoistflags/hoist/cmd/hoist/internal/timing"
 	hoistv1 "github.com/hoistflags/hoist/transport/api/hoist/v1"
 	"github.com/hoistflags/hoist/transport/client"
@@ -89,6 +91,45 @@ func TestPool_RetriesWrites(t *testing.T) {
 				}
 			})
 		})
+	}
+}
+
+// Of the servers a, b and c, all but one are silent. Like the transport, the call abandons a silent server unless it is the last.
+func TestPool_ReportsSurvivorInsteadOfSilence(t *testing.T) {
+	for name, policy := range map[string]callPolicy{
+		"kill":        {kind: idempotentWrite, needsLeader: true, hedged: true},
+		"write":       {kind: idempotentWrite, needsLeader: true},
+		"strict read": {kind: readCall, needsLeader: true},
+	} {
+		for survivor, silent := range []string{"b, c", "a, c", "a, b"} {
+			t.Run(name+" without "+silent, func(t *testing.T) {
+				synctest.Test(t, func(t *testing.T) {
+					p := &pool{servers: []server{{addr: "a"}, {addr: "b"}, {addr: "c"}}, timeout: 10 * time.Second}
+					ctx, cancel := context.WithTimeout(WithRetries(t.Context(), Retries{}), p.timeout)
+					defer cancel()
+					err := p.try(ctx, policy, func(ctx context.Context) error {
+						at := ctx.Value(attempt{}).(attempt)
+						if at.index == survivor {
+							return respond(ctx, "NO_QUORUM/1300ms")
+						}
+						if at.last {
+							return respond(ctx, "ok/1h")
+						}
+						return cmp.Or(respond(ctx, "ok/3s"), failure.Unresponsive(p.servers[at.index].addr, true))
+					})
+					got := failure.From(err)
+					require.Equal(t, failure.ExitUnavailable, got.Code)
+					require.Contains(t, got.Try, "hoist doctor")
+					require.Contains(t, got.Message, "no response from "+silent)
+					if policy.kind == readCall {
+						require.Equal(t, "NO_QUORUM", client.Info(err).GetCode())
+						return
+					}
+					require.Contains(t, got.Message, "no quorum: "+p.servers[survivor].addr+" sees no leader")
+					require.True(t, outcomeUnreported(err), "a silent server may have received the write")
+				})
+			})
+		}
 	}
 }
 

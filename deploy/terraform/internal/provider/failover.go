@@ -108,7 +108,10 @@ func (f *failover) intercept(next connect.UnaryFunc) connect.UnaryFunc {
 					f.current.Store(int64(index))
 					return response, err
 				}
-				failures[index] = fmt.Errorf("%s: %s", f.servers[index].Redacted(), errorText(err))
+				// An attempt that the timeout cuts short says less than the server's previous failure, such as NO_QUORUM.
+				if deadline, _ := ctx.Deadline(); failures[index] == nil || time.Now().Before(deadline) {
+					failures[index] = fmt.Errorf("%s: %s", f.servers[index].Redacted(), errorText(err))
+				}
 			}
 			if !f.reached.Load() {
 				break

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"io"
 	"log/slog"
+	"slices"
 	"time"
 
 	"github.com/google/uuid"
@@ -13,6 +14,7 @@ import (
 	"github.com/hoistflags/hoist/cluster/storage"
 	"github.com/hoistflags/hoist/fsm"
 	"github.com/hoistflags/hoist/internal/admission/restore"
+	"github.com/hoistflags/hoist/internal/format/spelling"
 )
 
 // Recovery is the result of Recover.
@@ -38,6 +40,8 @@ type RecoverOptions struct {
 	// RecomputeHash accepts snapshots and a state whose hash does not match their content, and gives the new cluster the hash of that
 	// content.
 	RecomputeHash bool
+	// Kills are part of the first state that the new cluster serves. If one cannot be applied, nothing is recovered.
+	Kills []fsm.Kill
 }
 
 // Recover makes the server of a data directory the only voter of a new cluster. It is the last resort after a permanent loss of quorum, or
@@ -103,20 +107,57 @@ func (r *Recovery) buildState(log offlineReplay, last uint64, progress storage.P
 	if survived.Epoch() == "" {
 		return errors.New("the data directory holds no cluster data: choose another surviving server, or restore a backup")
 	}
+	var kills []fsm.Command
+	for _, kill := range options.Kills {
+		if err := checkKillTarget(survived, kill); err != nil {
+			return fmt.Errorf("cannot kill %s/%s/%s: %w", kill.Tenant, kill.Environment, kill.Key, err)
+		}
+		kills = append(kills, kill)
+	}
 	base := survived.WithNewEpoch(r.Epoch, r.ClusterID)
 	if options.StopBefore == 0 {
 		cause := restore.FromSurvivor(lastCurrent(progress, survived))
-		r.State, err = restore.Amend(base, survived, cause, restore.Options{Freeze: options.Freeze}, now)
+		r.State, err = restore.Amend(base, survived, cause, restore.Options{Freeze: options.Freeze}, now, kills...)
 	} else {
 		r.Rewind, err = log.discardRest(m, options.StopBefore, last)
 		if err == nil {
-			r.State, err = r.Rewind.Amend(base, options.StopBefore, now)
+			r.State, err = r.Rewind.Amend(base, options.StopBefore, now, kills...)
 		}
 	}
 	if err != nil {
 		return fmt.Errorf("recover: %w", err)
 	}
 	return nil
+}
+
+// checkKillTarget returns an error if the state lacks the flag of a kill. No server runs that could list names, so the error suggests one.
+func checkKillTarget(state *fsm.State, kill fsm.Kill) error {
+	if tenants := state.Tenants(); !slices.Contains(tenants, kill.Tenant) {
+		return missingInRecovery("tenant", kill.Tenant, tenants)
+	}
+	var names []string
+	env, exists := state.Environment(kill.Tenant, kill.Environment)
+	if !exists {
+		for _, other := range state.Environments(kill.Tenant) {
+			names = append(names, other.Key())
+		}
+		return missingInRecovery("environment", kill.Environment, names)
+	}
+	for _, flag := range env.Flags() {
+		names = append(names, flag.Key)
+	}
+	if !slices.Contains(names, kill.Key) {
+		return missingInRecovery("flag", kill.Key, names)
+	}
+	return nil
+}
+
+func missingInRecovery(kind, name string, known []string) error {
+	remedy := "correct the name, or omit this kill"
+	if nearest := spelling.Nearest(name, known); nearest != "" {
+		remedy = fmt.Sprintf("did you mean %q?", nearest)
+	}
+	return fmt.Errorf("%s %q not found in the data to recover; %s", kind, name, remedy)
 }
 
 // rewriteAsSingleVoter replaces the log with a snapshot of state, for a new cluster whose only member is this server.

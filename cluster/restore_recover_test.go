@@ -189,6 +189,42 @@ func TestRecover_SurvivorFormsNewCluster(t *testing.T) {
 	require.NotEqual(t, r.Epoch, members[0].config.Store.State().Epoch())
 }
 
+func TestRecover_KillsFlagsInFirstState(t *testing.T) {
+	t.Parallel()
+	dir := t.TempDir()
+	node, _ := openNode(t, cluster.Config{DataDir: dir})
+	_, err := node.Propose(t.Context(), putFlagProposal(t, "checkout"))
+	require.NoError(t, err)
+	later, err := node.Propose(t.Context(), putFlagProposal(t, "later"))
+	require.NoError(t, err)
+	require.NoError(t, node.Close())
+	killOf := func(tenant, environment, key string) []fsm.Kill {
+		return []fsm.Kill{{Scope: model.Scope{Tenant: tenant, Environment: environment}, Key: key}}
+	}
+	for want, options := range map[string]cluster.RecoverOptions{
+		`tenant "acme" not found in the data to recover; correct the name`:         {Kills: killOf("acme", "dev", "checkout")},
+		`environment "devv" not found in the data to recover; did you mean "dev"`:  {Kills: killOf("default", "devv", "checkout")},
+		`flag "chekout" not found in the data to recover; did you mean "checkout"`: {Kills: killOf("default", "dev", "chekout")},
+		`flag "later" not found`: {Kills: killOf("default", "dev", "later"), StopBefore: later.Revision},
+	} {
+		_, err := cluster.Recover(dir, options)
+		require.ErrorContains(t, err, want)
+	}
+	requireKilled := func(state *fsm.State) {
+		t.Helper()
+		env, _ := state.Environment("default", "dev")
+		require.True(t, model.Killed(env.Overrides("checkout")))
+	}
+	kills := killOf("default", "dev", "checkout")
+	rewound, err := cluster.Recover(dir, cluster.RecoverOptions{Kills: kills, StopBefore: later.Revision, DryRun: true})
+	require.NoError(t, err)
+	requireKilled(rewound.State)
+	_, err = cluster.Recover(dir, cluster.RecoverOptions{Kills: kills, Freeze: true})
+	require.NoError(t, err)
+	_, store := openNode(t, cluster.Config{DataDir: dir})
+	requireKilled(store.State())
+}
+
 // A supervisor restarts the servers that lost their disks, so they have seen the survivor in its former cluster.
 func TestRecover_EmptyServersJoinInAnyOrder(t *testing.T) {
 	t.Parallel()

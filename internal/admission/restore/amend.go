@@ -53,11 +53,11 @@ const maxReason = 500
 
 // Amend returns the earlier state at the current state version, with an audit event of the cause. It applies the options and the current
 // workload bindings as commands, which therefore have audit events and notifications too. The result's NewEvents holds those events. now
-// is in unix ms.
+// is in unix ms. kills are those of an operator, which earlier has not seen.
 //
 // A kill, an abort or the freeze of the cluster that cannot be applied is an error. Any other mitigation is then left out, and Compare
 // lists it as lost.
-func Amend(earlier, current *fsm.State, cause Cause, o Options, now int64) (*fsm.State, error) {
+func Amend(earlier, current *fsm.State, cause Cause, o Options, now int64, kills ...fsm.Command) (*fsm.State, error) {
 	var optional, required []fsm.Command
 	if o.KeepMitigations {
 		var err error
@@ -72,7 +72,7 @@ func Amend(earlier, current *fsm.State, cause Cause, o Options, now int64) (*fsm
 	if o.KeepKills || o.KeepMitigations {
 		required = keptKills(earlier, current)
 	}
-	required = append(required, keptBindings(earlier, current)...)
+	required = slices.Concat(required, kills, keptBindings(earlier, current))
 	if o.Freeze {
 		required = append(required, cause.freeze())
 	}

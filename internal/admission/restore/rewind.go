@@ -83,8 +83,9 @@ func (r *Rewind) AddSkipped(index uint64, data []byte, after *fsm.State) {
 }
 
 // Amend returns the state with which the recovered cluster starts: frozen, and with the mitigations of the discarded entries. base is
-// Earlier with its new epoch, and now is in unix ms. No mitigation is required, because it may trigger the same defect again.
-func (r *Rewind) Amend(base *fsm.State, revision uint64, now int64) (*fsm.State, error) {
+// Earlier with its new epoch, and now is in unix ms. No mitigation is required, because it may trigger the same defect again. Only kills,
+// which an operator has named, are.
+func (r *Rewind) Amend(base *fsm.State, revision uint64, now int64, kills ...fsm.Command) (*fsm.State, error) {
 	commands := slices.Concat(keptBindings(base, r.Later), allMitigations(base, r.Later, now), r.switchesOfDeletedFlags())
 	bounds := make([][2]int, len(r.skipped)) // the commands of each skipped entry
 	for i, write := range r.skipped {
@@ -98,7 +99,7 @@ func (r *Rewind) Amend(base *fsm.State, revision uint64, now int64) (*fsm.State,
 	}
 	cause := Cause{recoveryActor, "cluster.recover", fmt.Sprintf("the cluster was recovered to the state before revision %d", revision),
 		time.UnixMilli(r.Earlier.Now())}
-	amended, outcomes, err := amendKeepingCuts(base, r.Later, cause, commands, []fsm.Command{cause.freeze()}, now)
+	amended, outcomes, err := amendKeepingCuts(base, r.Later, cause, commands, append(slices.Clip(kills), cause.freeze()), now)
 	if err != nil {
 		return nil, err
 	}

@@ -82,12 +82,19 @@ func TestClusterRecover_FromOneOfThreeServers_Long(t *testing.T) {
 	require.NoError(t, os.RemoveAll(filepath.Join(data, "applied.json"))) // as after a crash in the server's first second
 	require.Regexp(t, "(?s)LAST TERM.*Wipe or fence the other servers", mustRun(t, "cluster", "recover", "--data-dir", data))
 	mustFail(t, failure.ExitFailed, "nothing was changed", "cluster", "recover", "--data-dir", data, "--force-new-cluster")
-	require.Contains(t, mustRun(t, "cluster", "recover", "--data-dir", data, "--force-new-cluster", "--freeze", "--yes"),
-		"is the only member of cluster")
+	withKill := func(name string, options ...string) []string {
+		return append([]string{"cluster", "recover", "--data-dir", data, "--kill", name}, options...)
+	}
+	mustFail(t, failure.ExitUsage, "expected ENV/KEY or TENANT/ENV/KEY", withKill("kept")...)
+	preview := runHoist(t, withKill("default/dev/kept")...)
+	require.Contains(t, preview.Stdout, "the recovery kills: dev/kept")
+	require.Contains(t, preview.Stderr, "--force-new-cluster --kill dev/kept")
+	require.Regexp(t, "is the only member of cluster .*\nkilled: dev/kept",
+		mustRun(t, withKill("dev/kept", "--force-new-cluster", "--freeze", "--yes")...))
 	survivor.Join = nil
 	require.NoError(t, survivor.Start())
 	mustRun(t, "health", "--addr", survivor.HTTP, "--current", "--wait", "--timeout", "20s")
-	mustRun(t, "flag", "get", "kept", "--addr", survivor.HTTP)
+	require.Contains(t, mustRun(t, "flag", "get", "kept", "--addr", survivor.HTTP), "killed in a recovery")
 	mustRun(t, "flag", "create", "after", "--addr", survivor.HTTP)
 	require.Contains(t, mustRun(t, "cluster", "status", "--addr", survivor.HTTP), "only one server")
 	require.Regexp(t, `(?s)cluster.freeze.*cluster.recover .*writes after 20`, mustRun(t, "audit", "list", "--addr", survivor.HTTP))

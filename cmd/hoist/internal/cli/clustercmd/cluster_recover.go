@@ -3,6 +3,7 @@ package clustercmd
 import (
 	"fmt"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -12,6 +13,7 @@ import (
 	"github.com/hoistflags/hoist/cmd/hoist/internal/failure"
 	"github.com/hoistflags/hoist/cmd/hoist/internal/output"
 	"github.com/hoistflags/hoist/fsm"
+	"github.com/hoistflags/hoist/fsm/model"
 	"github.com/hoistflags/hoist/internal/admission/restore"
 )
 
@@ -38,11 +40,42 @@ func (r recoverOptions) forcedCommand() string {
 	if r.RecomputeHash {
 		text += " --recompute-hash"
 	}
+	for _, kill := range r.Kills {
+		text += " --kill " + killName(kill)
+	}
 	return text
+}
+
+// parseKill parses a value of --kill. ok is false if it is not of the form [TENANT/]ENV/KEY.
+func parseKill(name string) (kill fsm.Kill, ok bool) {
+	parts := strings.Split(name, "/")
+	if len(parts) == 2 {
+		parts = slices.Insert(parts, 0, fsm.DefaultTenant)
+	}
+	if len(parts) != 3 || slices.Contains(parts, "") {
+		return kill, false
+	}
+	return fsm.Kill{Scope: model.Scope{Tenant: parts[0], Environment: parts[1]}, Key: parts[2], Reason: "killed in a recovery"}, true
+}
+
+// killName is the inverse of parseKill.
+func killName(kill fsm.Kill) string {
+	if kill.Tenant == fsm.DefaultTenant {
+		return kill.Environment + "/" + kill.Key
+	}
+	return kill.Tenant + "/" + kill.Environment + "/" + kill.Key
+}
+
+// showKills lists the kills of --kill as part of the report.
+func showKills(a *command.App, outcome string, kills []fsm.Kill) {
+	for _, kill := range kills {
+		a.Print("%s: %s\n", outcome, killName(kill))
+	}
 }
 
 func clusterRecoverCommand(a *command.App) *cobra.Command {
 	r := recoverOptions{}
+	var kills []string
 	c := &cobra.Command{
 		Use:         "recover",
 		Annotations: command.Subject("DIR", "data-dir"),
@@ -51,7 +84,8 @@ func clusterRecoverCommand(a *command.App) *cobra.Command {
 stopped server. Without --force-new-cluster it changes nothing: it shows each survivor's log and the possible data loss, and recommends one.
 It also lists the work that would resume or is overdue.
 
-Kills and token revocations that the survivor has missed are lost, so repeat them afterwards. The audit log records the recovery.
+Kills and token revocations that the survivor has missed are lost. Name the flags that must be off with --kill, so that the new cluster
+never serves them on, and repeat the rest afterwards. The audit log records the recovery and its kills.
 
 The survivor becomes the only server of a cluster with a new ID. Empty the data directories of all other servers, or keep those servers from
 starting: a majority that returns with its data forms a second cluster, which accepts writes. Empty servers join with --join, before or
@@ -61,12 +95,21 @@ If a defect of hoist stops all servers at the same revision, --stop-before disca
 discarded writes. It keeps their kills, disables, token revocations and other mitigations, and names each that it cannot keep. The new
 cluster starts frozen. See docs/operations/runbooks.md.`,
 		Example: `  hoist cluster recover --data-dir /var/lib/hoist --compare /mnt/node-2/hoist
-  hoist cluster recover --data-dir /var/lib/hoist --force-new-cluster --freeze
+  hoist cluster recover --data-dir /var/lib/hoist --force-new-cluster --freeze --kill production/checkout
   hoist cluster recover --data-dir /var/lib/hoist --stop-before 4711`,
 		Args: command.Takes(),
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			if cmd.Flags().Changed("stop-before") && r.StopBefore == 0 {
 				return failure.Usage(cmd, "invalid --stop-before 0: expected the first revision to discard")
+			}
+			for _, name := range kills {
+				kill, ok := parseKill(name)
+				if !ok {
+					return failure.Usage(cmd, "invalid --kill %q: expected ENV/KEY or TENANT/ENV/KEY, such as production/checkout", name)
+				}
+				if !slices.Contains(r.Kills, kill) {
+					r.Kills = append(r.Kills, kill)
+				}
 			}
 			r.Freeze = r.Freeze || r.StopBefore > 0
 			return recoverCluster(a, cmd, r)
@@ -77,6 +120,7 @@ cluster starts frozen. See docs/operations/runbooks.md.`,
 	f.StringSliceVar(&r.compare, "compare", nil, "data directories of other survivors, or copies of them")
 	f.BoolVar(&r.force, "force-new-cluster", false, "perform the recovery; without this option the command only reports")
 	f.BoolVar(&r.Freeze, "freeze", false, freezeHelp)
+	f.StringSliceVar(&kills, "kill", nil, "kill these `flags` in the recovered state, each as ENV/KEY or TENANT/ENV/KEY")
 	f.Uint64Var(&r.StopBefore, "stop-before", 0, "discard the log from this `revision` on, except its mitigations; implies --freeze")
 	f.BoolVar(&r.RecomputeHash, "recompute-hash", false, "accept snapshots whose content does not match their hash, and compute it again")
 	f.BoolVar(&r.yes, "yes", false, "skip the confirmation prompt")
@@ -130,6 +174,7 @@ func recoverCluster(a *command.App, cmd *cobra.Command, r recoverOptions) error 
 	}
 	a.Print("server %s is the only member of cluster %s, at revision %d of epoch %s\n",
 		result.ServerID, result.ClusterID, result.Revision, result.Epoch)
+	showKills(a, "killed", r.Kills)
 	a.Notef("start it as before, and the others with empty data directories and --join")
 	a.Notef("never let an old server start with its data: wipe its directory, or fence it off from servers, edges and applications")
 	if result.Rewind != nil && len(result.Rewind.NotKept) > 0 {
@@ -153,6 +198,7 @@ func showRecoveryPreview(a *command.App, r recoverOptions, survivor, best *clust
 	if err != nil {
 		return dataDirFailure(err)
 	}
+	showKills(a, "the recovery kills", r.Kills)
 	if result.Rewind != nil {
 		showRewind(a, result.Rewind, result.State)
 		return nil
@@ -216,6 +262,6 @@ func showUncertainEntries(a *command.App, i *cluster.Inspection, stopBefore uint
 // showMissedWrites explains the loss of the writes that only other servers have.
 func showMissedWrites(a *command.App, i *cluster.Inspection) {
 	a.Print("Writes that the other servers acknowledged after %s without this server are lost.\n", i.Current.UTC().Format(time.RFC3339))
-	a.Print("That includes kills, disables and token revocations, which you must repeat after the recovery.\n")
+	a.Print("That includes kills, disables and token revocations, which you must repeat. --kill ENV/KEY makes a kill part of the recovery.\n")
 	a.Print("Wipe or fence the other servers first: a majority that returns with its data forms a second cluster, which accepts writes.\n")
 }

@@ -16,6 +16,7 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+	"sync"
 	"sync/atomic"
 	"time"
 
@@ -125,16 +126,22 @@ func (r *Replica) restore() {
 }
 
 // runCacheSaver saves changes to the cache file after the first response, then every second, and when ctx ends. After each save it pauses
-// for ten times the save's duration, which bounds the cost of a large environment on a slow disk.
+// for ten times the save's duration, which bounds the cost of a large environment on a slow disk. A kill waits for neither.
 func (r *Replica) runCacheSaver(ctx context.Context, saved cacheState) {
 	due := time.Now()
 	tick := time.NewTicker(saveEvery)
 	defer tick.Stop()
+	killed := make(chan struct{}, 1)
+	var watching sync.WaitGroup
+	defer watching.Wait()
+	restored := saved.snapshot
+	watching.Go(func() { r.signalKills(ctx, restored, killed) })
 	for synced := r.start.synced.c; ; {
 		first, stopping := false, false
 		select {
 		case <-synced:
 			first, synced = true, nil
+		case <-killed:
 		case now := <-tick.C:
 			if now.Before(due) {
 				continue
@@ -156,6 +163,50 @@ func (r *Replica) runCacheSaver(ctx context.Context, saved cacheState) {
 			return
 		}
 	}
+}
+
+// signalKills signals each snapshot after seen that may switch a flag off, until ctx ends. killed must have a buffer.
+func (r *Replica) signalKills(ctx context.Context, seen *evaluator.Snapshot, killed chan<- struct{}) {
+	for {
+		next, err := r.kills.live.Wait(ctx, seen)
+		if err != nil {
+			return
+		}
+		// A new history can be saved only with its position, which follows the snapshot.
+		for status := r.state.Load(); status.Epoch != r.kills.live.Snapshot().Epoch(); status = r.state.Load() {
+			select {
+			case <-status.replaced:
+			case <-ctx.Done():
+				return
+			}
+		}
+		if r.kills.isAhead() || maySwitchOff(seen, next) {
+			select {
+			case killed <- struct{}{}:
+			default: // a save is already pending
+			}
+		}
+		seen = next
+	}
+}
+
+// isAhead reports whether kills are served early. Their snapshot has no revision of its own, so a difference does not list them.
+func (e *earlyKills) isAhead() bool {
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	return len(e.kills) > 0
+}
+
+// maySwitchOff reports whether next kills or disables a flag of seen, or cannot be compared with it, as after a recovery.
+func maySwitchOff(seen, next *evaluator.Snapshot) bool {
+	if next.Epoch() != seen.Epoch() {
+		return seen.Epoch() != "" // the first flags are saved when the start completes
+	}
+	changes, isComparable := next.Since(seen.Revision())
+	return !isComparable || slices.ContainsFunc(changes.Flags, func(f *evaluator.Compiled) bool {
+		before, _, existed := seen.Flag(f.Key())
+		return existed && !isSwitchedOff(before) && isSwitchedOff(f)
+	})
 }
 
 // unsavedState returns the current state and reports whether it needs saving. It reads the position first, so that the snapshot contains

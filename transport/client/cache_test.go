@@ -1,16 +1,21 @@
 package client
 
 import (
+	"context"
+	"fmt"
 	"log/slog"
 	"os"
 	"path/filepath"
+	"sync"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/stretchr/testify/require"
 
 	"github.com/hoistflags/hoist/evaluator"
 	"github.com/hoistflags/hoist/internal/system/sealed"
+	hoistv1 "github.com/hoistflags/hoist/transport/api/hoist/v1"
 )
 
 // sampleSnapshot is a snapshot with flags, segments and a removal.
@@ -118,5 +123,60 @@ func TestCache_FileWithoutTokenHashResumesOnlyForNamedTenant(t *testing.T) {
 		require.False(t, r.start.otherToken)
 		request, _ := r.resume(false)
 		require.Equal(t, wantEpoch, request.GetEpoch())
+	}
+}
+
+func TestCacheSaver_SavesKillsAtOnce(t *testing.T) {
+	flagChange := func(t *testing.T, revision uint64, enabled bool) evaluator.Changes {
+		f, err := decodeFlag(fmt.Appendf(nil,
+			`{"key":"a","type":"string","enabled":%t,"variants":[{"key":"v","value":"x"}],"default":{"variant":"v"}}`, enabled))
+		require.NoError(t, err)
+		return evaluator.Changes{Revision: revision, Flags: []*evaluator.Compiled{f}}
+	}
+	serve := func(r *Replica, s *evaluator.Snapshot) {
+		r.publish(s, s.Revision(), s.Epoch() != r.Position().Epoch)
+		synctest.Wait() // the saver sees the snapshot before its position
+		r.setStatus(Status{Position: Position{Epoch: s.Epoch(), Revision: s.Revision(), KnownAt: time.Now()}})
+	}
+	for name, c := range map[string]struct {
+		change  func(*testing.T, *Replica)
+		isSaved bool
+	}{
+		"edit": {func(t *testing.T, r *Replica) { serve(r, r.live.Snapshot().With(flagChange(t, 9, true))) }, false},
+		"kill": {func(t *testing.T, r *Replica) { serve(r, r.live.Snapshot().With(flagChange(t, 9, false))) }, true},
+		"early kill": {func(t *testing.T, r *Replica) {
+			r.kills.add(&hoistv1.Difference{Epoch: "epoch", To: 9}, flagChange(t, 9, false).Flags)
+		}, true},
+		"recovery": {func(t *testing.T, r *Replica) { serve(r, evaluator.EmptySnapshot("new").With(flagChange(t, 2, false))) }, true},
+	} {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				file, saved := writeCacheFile(t, sampleSnapshot(t))
+				saved.position.KnownAt = time.Now()
+				require.NoError(t, os.Remove(file.path))
+				r := &Replica{
+					logger: file.logger, cache: file, start: newStartup(),
+					live: evaluator.NewLive(saved.snapshot), kills: newEarlyKills(saved.snapshot),
+				}
+				r.state.Store(r.newStatusVersion(Status{Position: saved.position}))
+				ctx, stop := context.WithCancel(t.Context())
+				var saver sync.WaitGroup
+				defer saver.Wait()
+				defer stop()
+				saver.Go(func() { r.runCacheSaver(ctx, saved) })
+				synctest.Wait()
+
+				c.change(t, r)
+				synctest.Wait()
+				got, err := file.load()
+				if !c.isSaved {
+					require.ErrorIs(t, err, os.ErrNotExist, "other changes wait for the next regular save")
+					return
+				}
+				require.NoError(t, err)
+				flag, _, _ := got.snapshot.Flag("a")
+				require.True(t, isSwitchedOff(flag))
+			})
+		})
 	}
 }

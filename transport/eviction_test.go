@@ -102,6 +102,23 @@ func TestEviction_IsSlowOnlyForStreamsThatBeganOnStaleServer(t *testing.T) {
 	})
 }
 
+// Without a quorum, an SDK that is sent away would spend most of its time on dead addresses.
+func TestEviction_SparesSubscribersThatMoveByThemselves(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		n := apitest.NewNode(t)
+		n.SetAge(6 * time.Second)
+		web, _, stop := apitest.StartInMemoryServer(t, n)
+		defer stop()
+		stream, err := hoistv1connect.NewSyncServiceClient(web, "http://node").Follow(t.Context(), &hoistv1.FollowRequest{Form: 13})
+		require.NoError(t, err)
+		defer stream.Close()
+		for began := time.Now(); time.Since(began) < time.Minute; {
+			require.True(t, stream.Receive())
+			require.Nil(t, stream.Msg().GetGoAway())
+		}
+	})
+}
+
 func TestReportUse_StaleServerDoesNotAcknowledgeClosingReport(t *testing.T) {
 	n := apitest.NewNode(t)
 	web, _ := apitest.StartServer(t, n)

@@ -10,6 +10,7 @@ import (
 	"strings"
 	"sync"
 	"sync/atomic"
+	"syscall"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -146,15 +147,18 @@ func (c *zonedCluster) subscribe(hasList bool, turn int) *zonedSubscriber {
 	return s
 }
 
-// subscribeMany returns SDKs by the member that serves them. The marks of the members are out of phase.
-func (c *zonedCluster) subscribeMany() map[string][]*zonedSubscriber {
-	byMember := map[string][]*zonedSubscriber{}
+// subscribeMany returns SDKs, each with the members of its two streams. The marks of the members are out of phase.
+func (c *zonedCluster) subscribeMany() map[*zonedSubscriber][]string {
+	members := map[*zonedSubscriber][]string{}
 	for i := range 24 {
-		s := c.subscribe(i%2 == 0, i/2)
-		home := s.takeDials()[0]
-		byMember[home] = append(byMember[home], s)
+		members[c.subscribe(i%2 == 0, i/2)] = nil
 	}
-	return byMember
+	time.Sleep(time.Second)
+	for s := range members {
+		members[s] = s.takeDials()
+		require.Len(c.t, slices.Compact(members[s]), 2)
+	}
+	return members
 }
 
 var silentFaults = map[string]func(*zonedCluster, *clustertest.Member){
@@ -190,32 +194,73 @@ func TestFailover_KillReachesEverySubscriberInTime(t *testing.T) {
 		time.Sleep(200 * time.Millisecond) // the CLI has tried the faulty server first
 		_, err := c.servicesOf(healthy).Flags.Kill(t.Context(), &hoistv1.KillRequest{Key: "payments"})
 		require.NoError(t, err)
-		for home, group := range subscribers {
-			for _, s := range group {
-				for s.Bool("payments", false, nil) && time.Since(began) < time.Minute {
-					time.Sleep(10 * time.Millisecond)
-				}
-				require.LessOrEqual(t, time.Since(began), 1500*time.Millisecond, "from %s to %v", home, s.takeDials())
+		committed := time.Now()
+		for s, members := range subscribers {
+			for s.Bool("payments", false, nil) && time.Since(began) < time.Minute {
+				time.Sleep(10 * time.Millisecond)
+			}
+			require.LessOrEqual(t, time.Since(committed), 200*time.Millisecond, "with streams to %v", members)
+		}
+		require.LessOrEqual(t, time.Since(began), 1500*time.Millisecond)
+	})
+}
+
+// Without a kill, the election takes longer than a stream may be silent.
+func TestFailover_OnlyStreamsOfFaultyServerAreReplaced(t *testing.T) {
+	t.Parallel()
+	forEachSilentFault(t, func(t *testing.T, c *zonedCluster, faulty *clustertest.Member, fail func()) {
+		subscribers := c.subscribeMany()
+		fail()
+		time.Sleep(15 * time.Second)
+		for s, members := range subscribers {
+			if dials := s.takeDials(); slices.Contains(members, faulty.Name) {
+				require.NotEmpty(t, dials)
+				require.NotContains(t, members, dials[len(dials)-1], "the last attempt has reached the third server")
+			} else {
+				require.Empty(t, dials)
 			}
 		}
 	})
 }
 
-// Without a kill, the election takes longer than a stream may be silent.
-func TestFailover_SubscribersOfHealthyServersStay(t *testing.T) {
+func TestFailover_SubscribersReturnSoonAfterLongOutage(t *testing.T) {
 	t.Parallel()
-	forEachSilentFault(t, func(t *testing.T, c *zonedCluster, faulty *clustertest.Member, fail func()) {
-		subscribers := c.subscribeMany()
-		fail()
-		time.Sleep(5 * time.Second)
-		for home, group := range subscribers {
-			for _, s := range group {
-				if dials := s.takeDials(); home == faulty.Name {
-					require.Len(t, dials, 1, "the first attempt wins")
-				} else {
-					require.Empty(t, dials)
-				}
+	synctest.Test(t, func(t *testing.T) {
+		n := apitest.NewNode(t)
+		upstream, _, stop := apitest.StartInMemoryServer(t, n)
+		defer stop()
+		var isDown atomic.Bool
+		var connections sync.Map
+		dial := func(ctx context.Context, network, address string) (net.Conn, error) {
+			if isDown.Load() || address != "localhost:7000" {
+				return nil, syscall.ECONNREFUSED
 			}
+			conn, err := upstream.Transport.(*http.Transport).DialContext(ctx, network, address)
+			connections.Store(conn, nil)
+			return conn, err
 		}
+		var replicas []*client.Replica
+		for range 30 {
+			replica, err := client.OpenReplica(client.ReplicaConfig{
+				Addresses:  []string{"http://localhost:7000", "http://localhost:7001", "http://localhost:7002"},
+				HTTPClient: &http.Client{Transport: &http.Transport{DialContext: dial}},
+			})
+			require.NoError(t, err)
+			defer replica.Close()
+			require.NoError(t, replica.Ready(t.Context()))
+			replicas = append(replicas, replica)
+		}
+		countConnected := func() int {
+			return len(slices.DeleteFunc(slices.Clone(replicas), func(r *client.Replica) bool { return !r.Status().Connected }))
+		}
+		isDown.Store(true)
+		for conn := range connections.Range {
+			conn.(net.Conn).Close()
+		}
+		time.Sleep(5 * time.Minute)
+		require.Zero(t, countConnected())
+		isDown.Store(false)
+		time.Sleep(6 * time.Second)
+		require.Equal(t, len(replicas), countConnected())
 	})
 }

@@ -106,8 +106,10 @@ func TestReplica_KeepsHealthyStreamBehindEdges(t *testing.T) {
 			r, err := client.OpenReplica(client.ReplicaConfig{Addresses: []string{"http://node"}, HTTPClient: web, Environment: "dev"})
 			require.NoError(t, err)
 			defer r.Close()
+			time.Sleep(time.Second) // an edge may be one of several, so the replica has looked for a second one
+			dials := connections.dialCount()
 			time.Sleep(time.Minute + 450*time.Millisecond) // the next hop's marks come just before this one's
-			require.Equal(t, 1, connections.dialCount())
+			require.Equal(t, dials, connections.dialCount())
 			require.Equal(t, time.Duration(hop)*time.Second, r.LateAfter())
 			var stopEdge func()
 			web, stopEdge = startEdgeOf(t, r)

@@ -25,7 +25,7 @@ async function serve(addr, mode) {
 async function startService(fake, mode) {
   const child = fork(process.argv[1], [fake.addr, mode]);
   const label = mode === 'rollout' ? 'rollout/f+requests' : 'rollout/f';
-  const mark = { case: 'progress', value: { epoch: 'e', revision: 1n, acceptsReports: true } };
+  const mark = { case: 'progress', value: { epoch: 'e', revision: 1n } };
   const stream = await fake.accept();
   stream.send(snapshot(1n, [record({ ...flag('f'), rules: [], default: { ...SHAPES.split.default, label } })]), mark);
   setInterval(() => stream.send(mark), 2000);

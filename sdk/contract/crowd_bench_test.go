@@ -20,12 +20,9 @@ import (
 // once, and their reconnections would exhaust its file descriptors.
 const crowdProcesses = 10
 
-// It needs more than two cores, because idle subscribers and their servers use about one core for every 5,000.
 func TestSlowestKill_TenThousandSubscribers(t *testing.T) { measureCrowds(t, 10_000, "") }
 
-func TestSlowestKill_FiveThousandSubscribers(t *testing.T) { measureCrowds(t, 5_000, "") }
-
-// Each subscriber needs two handshakes, and two cores would spend minutes on those of more subscribers.
+// Each subscriber needs three handshakes, and two cores would spend minutes on those of more subscribers.
 func TestSlowestKill_TwoThousandWithTLS(t *testing.T) {
 	dir := t.TempDir()
 	files, err := certificate.Make(dir, certificate.Subject{Names: []string{"127.0.0.1"}})
@@ -34,7 +31,7 @@ func TestSlowestKill_TwoThousandWithTLS(t *testing.T) {
 	measureCrowds(t, 2_000, caFile, "--tls-cert-file", files[0].Cert, "--tls-key-file", files[0].Key)
 }
 
-// The subscribers choose their first server at random, so about a third are on node-1.
+// The subscribers choose their servers at random, so about two thirds have a stream to node-1.
 func measureCrowds(t *testing.T, subscribers int, caFile string, serverOptions ...string) {
 	skipUnlessExhaustive(t)
 	program := filepath.Join(t.TempDir(), "crowd")
@@ -48,13 +45,14 @@ func measureCrowds(t *testing.T, subscribers int, caFile string, serverOptions .
 		for range crowdProcesses {
 			crowds = append(crowds, startCrowd(t, program, cluster.addresses(), s.token, caFile, subscribers/crowdProcesses))
 		}
+		cluster.waitForStreams(2 * subscribers)
 
 		began := s.killDuringFault(cluster, fault)
 		var slowest time.Duration
 		for _, crowd := range crowds {
 			slowest = max(slowest, readTime(t, crowd).Sub(began))
 		}
-		reportSlowestKill(t, fmt.Sprint(subscribers, " Go subscribers"), slowest, 5*time.Second)
+		reportSlowestKill(t, fmt.Sprint(subscribers, " Go subscribers"), slowest, 1500*time.Millisecond)
 	})
 }
 

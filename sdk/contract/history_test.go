@@ -160,7 +160,6 @@ func TestHistory_ExitIsAnnouncedAfterRejectedStream(t *testing.T) {
 	forEachInProcessSDK(t, func(s *scenario) {
 		file := s.cacheFileFromEarlierClient()
 		frames := outdatedStream(s.proxy.firstSnapshot(), "earlier", hourMs)
-		frames[1].GetProgress().AcceptsReports = true
 		s.proxy.injectFaults(faults{onlyProcedure: "Follow", respond: respondWithFrames(frames...)})
 		before := len(recordedMessages[*hoistv1.ReportUseRequest](s.proxy))
 		c := s.startClient(object{"cacheFile": file})

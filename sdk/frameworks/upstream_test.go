@@ -68,7 +68,7 @@ func startUpstream(t *testing.T, flags []string) *upstream {
 
 func (u *upstream) Follow(ctx context.Context, _ *hoistv1.FollowRequest, stream *connect.ServerStream[hoistv1.FollowResponse]) error {
 	snapshot := &hoistv1.SnapshotPart{Epoch: "epoch", Revision: 1, ChangedAt: 1, Last: true, Records: u.records}
-	mark := &hoistv1.Progress{Epoch: "epoch", Revision: 1, AcceptsReports: true}
+	mark := &hoistv1.Progress{Epoch: "epoch", Revision: 1}
 	err := stream.Send(&hoistv1.FollowResponse{Frame: &hoistv1.FollowResponse_Snapshot{Snapshot: snapshot}})
 	for err == nil {
 		err = stream.Send(&hoistv1.FollowResponse{Frame: &hoistv1.FollowResponse_Progress{Progress: mark}})

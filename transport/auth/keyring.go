@@ -179,6 +179,9 @@ func (k *Keyring) run(ctx context.Context) {
 			return
 		}
 		pause := backoff.Delay(failures, time.Since(cmp.Or(k.outageBegan, time.Now())))
+		if k.state.Load().epoch != "" && connect.CodeOf(err) != connect.CodeUnauthenticated {
+			pause = backoff.Resume(failures, len(k.nodes))
+		}
 		if planned := heard && errors.Is(err, errEnded); !planned {
 			k.status.Store(&err)
 			if !heard && k.outageBegan.IsZero() { // a broken stream is harmless if the next one delivers the tokens

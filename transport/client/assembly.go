@@ -25,6 +25,17 @@ type assembly struct {
 
 	reset      bool // the server sent a Reset; cleared when the result is published
 	unverified bool // the next snapshot may not continue the previous one, so it starts a new branch
+
+	hasOwnSnapshot bool // the server sent a snapshot; cleared when the result is published
+}
+
+// catchUp continues from the served state, which the other stream may have advanced, so that a change is compiled only once. It keeps a
+// snapshot that is not served yet, because that may have to replace the served state, such as a cache file of another token.
+func (a *assembly) catchUp(served *statusVersion) {
+	continuesServed := a.epoch == served.Epoch && !a.unverified && !a.hasOwnSnapshot && a.snapshot.HasOwners() == served.snapshot.HasOwners()
+	if continuesServed && a.revision <= served.Revision {
+		a.snapshot, a.revision, a.unread = served.snapshot, served.Revision, served.unreadable
+	}
 }
 
 // gapError reports a frame that does not continue the subscriber's state. Recovery requires a snapshot.
@@ -67,7 +78,7 @@ func (a *assembly) addSnapshotPart(p *hoistv1.SnapshotPart) error {
 	if a.reset || a.unverified && (parts.Revision != a.snapshot.Revision() || parts.ChangedAt != a.snapshot.ChangedAt()) {
 		parts.Branch++
 	}
-	a.unverified = false
+	a.unverified, a.hasOwnSnapshot = false, true
 	for _, f := range d.flags {
 		parts.Flags, parts.FlagRevisions = append(parts.Flags, f.item), append(parts.FlagRevisions, f.revision)
 	}
@@ -89,9 +100,12 @@ func (a *assembly) addDifference(d *hoistv1.Difference) error {
 	if d.GetMore() {
 		return nil
 	}
+	defer a.discardParts()
+	if d.GetTo() <= a.revision { // already applied
+		return nil
+	}
 	changes, err := decodeRecords(a.records)
-	a.discardParts()
-	if err != nil || d.GetTo() <= a.revision { // already applied
+	if err != nil {
 		return err
 	}
 	changes.members, err = a.memberEdits(d)

@@ -29,13 +29,13 @@ func isOld(mark *hoistv1.Progress) bool { return ageOf(mark) >= lateAfterOf(mark
 // lateness tracks when a stream becomes late; see "Moving to another server" in sdk/spec/stream.md. It sees frames when they arrive, so
 // the time that compiling takes does not count. It is safe for concurrent use.
 type lateness struct {
-	marked chan struct{} // signals a progress mark
+	onMark func() // must not block
 
 	mu        sync.Mutex
 	deadline  time.Time
 	lateAfter time.Duration
 	lastFrame time.Time
-	oldMark   bool // the last mark was late on arrival
+	lastMark  *hoistv1.Progress // nil before the first one
 }
 
 func (l *lateness) observe(m *hoistv1.FollowResponse) {
@@ -43,13 +43,10 @@ func (l *lateness) observe(m *hoistv1.FollowResponse) {
 	defer l.mu.Unlock()
 	l.lastFrame = time.Now()
 	if mark := m.GetProgress(); mark != nil {
-		l.lateAfter, l.oldMark = lateAfterOf(mark), isOld(mark)
+		l.lateAfter, l.lastMark = lateAfterOf(mark), mark
 		l.deadline = l.lastFrame.Add(l.lateAfter - ageOf(mark))
-		select {
-		case l.marked <- struct{}{}:
-		default: // a signal is pending
-		}
-	} else if !l.oldMark && (m.GetSnapshot() != nil || m.GetDifference() != nil) { // marks wait behind a large change
+		l.onMark()
+	} else if !isOld(l.lastMark) && (m.GetSnapshot() != nil || m.GetDifference() != nil) { // marks wait behind a large change
 		l.deadline = l.lastFrame.Add(l.lateAfter)
 	}
 }
@@ -61,10 +58,17 @@ func (l *lateness) remaining() time.Duration {
 	return time.Until(l.deadline)
 }
 
-func (l *lateness) hasOldMark() bool {
+// mark returns the last progress mark that has arrived, or nil.
+func (l *lateness) mark() *hoistv1.Progress {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	return l.oldMark
+	return l.lastMark
+}
+
+func (l *lateness) hasFrame() bool {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return !l.lastFrame.IsZero()
 }
 
 // isSilent reports whether the stream has no frames at all, as opposed to old marks.

@@ -25,7 +25,7 @@ func (p Position) Age() time.Duration {
 // Status is a replica's position and connection state.
 type Status struct {
 	Position
-	Connected bool  // the stream is open and delivered a frame within the last 15 s
+	Connected bool  // a stream is open and delivered a frame within the last 15 s
 	Err       error // why the replica is disconnected
 }
 
@@ -49,8 +49,7 @@ func (r *Replica) newStatusVersion(s Status) *statusVersion {
 	return &statusVersion{s, r.live.Snapshot(), r.Unreadable(), r.outage, make(chan struct{})}
 }
 
-// setStatus replaces the status and wakes all waiters. It is called only by the stream goroutine, and by OpenReplica before that goroutine
-// starts.
+// setStatus replaces the status and wakes all waiters. The caller holds r.applying, unless no stream is being served.
 func (r *Replica) setStatus(s Status) {
 	close(r.state.Swap(r.newStatusVersion(s)).replaced)
 }

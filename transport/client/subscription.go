@@ -5,6 +5,8 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"math/rand/v2"
+	"sync/atomic"
 	"time"
 
 	"connectrpc.com/connect"
@@ -47,13 +49,21 @@ type subscription struct {
 	unread    []arrival   // the frames that the search has read
 	firstMark time.Time
 	err       error // why the stream ended
+
+	settled atomic.Bool     // a progress mark was applied, so the stream can no longer change the history
+	done    *latch          // Replica.serve has returned, and the next two fields are set
+	outcome error           // the result of Replica.serve
+	goAway  *hoistv1.GoAway // nil unless the next stream must wait for its delay
+
+	lateSince time.Time // when the pair noticed that the stream is late; zero if it is timely
+	isOverdue bool      // that was at least lateGrace before the pair's last check
 }
 
 // newSubscription prepares a stream that continues from the served state. The caller must close it.
 func (r *Replica) newSubscription(ctx context.Context, node int, poll bool, timeout time.Duration) *subscription {
 	s := &subscription{replica: r, node: node, covered: r.confirmRequests.Load(), began: time.Now(), timeout: timeout}
 	s.request, s.assembly = r.resume(poll)
-	s.lateness.marked = make(chan struct{}, 1)
+	s.lateness.onMark, s.done = r.signalStreams, newLatch()
 	s.ctx, s.cancel = context.WithCancelCause(ctx)
 	s.alarm = time.AfterFunc(timeout, func() { s.cancel(errIdle) })
 	return s
@@ -98,6 +108,21 @@ func (s *subscription) receive() (arrival, bool) {
 	s.lateness.observe(a.frame)
 	return a, true
 }
+
+// prefetch reads a frame, and keeps it for next.
+func (s *subscription) prefetch() (frame *hoistv1.FollowResponse, ok bool) {
+	a, ok := s.receive()
+	if ok {
+		s.unread = append(s.unread, a)
+	}
+	return a.frame, ok
+}
+
+// retryPause returns the delay between the end of the only stream and the next search, apart from any backoff.
+func (s *subscription) retryPause() time.Duration { return randomDelay(s.goAway.GetRetryWithinMs()) }
+
+// randomDelay returns a delay of up to a number of milliseconds that a server has sent.
+func randomDelay(ms int64) time.Duration { return rand.N(max(time.Duration(ms)*time.Millisecond, 1)) }
 
 func (s *subscription) fail(err error) {
 	s.err = err

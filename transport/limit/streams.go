@@ -40,10 +40,25 @@ func NewStreams(limit int, age time.Duration, m *metrics.Set) *Streams {
 // Open admits a stream or rejects it with OVERLOADED. The caller must call leave when the stream ends. Client tokens are public, so browser
 // streams (page) may use only three quarters of the limit; the rest is reserved for edges and backends.
 func (s *Streams) Open(name string, page bool) (leave func(), err error) {
-	limit := s.limit
 	if page {
-		limit -= limit / 4
+		return s.openBelow(s.limit-s.limit/4, name)
 	}
+	return s.openBelow(s.limit, name)
+}
+
+// OpenFollow is Open for an SDK or an edge. A subscriber can do without its second stream, so those are rejected before all others: at two
+// thirds of the limit, or if the heap is full.
+func (s *Streams) OpenFollow(isSecond bool, memory *Memory) (leave func(), err error) {
+	switch {
+	case !isSecond:
+		return s.openBelow(s.limit, "follow")
+	case s.open.Load() >= minStreams && memory.isFull():
+		return nil, errNoMemory()
+	}
+	return s.openBelow(s.limit*2/3, "follow")
+}
+
+func (s *Streams) openBelow(limit int64, name string) (leave func(), err error) {
 	// Increment before comparing, so that concurrent callers cannot both take the last slot.
 	if s.open.Add(1) > limit || !s.pace.Allow() {
 		s.open.Add(-1)
@@ -75,7 +90,11 @@ func (s *Streams) AdmitLoading(memory *Memory, isDetached bool) (loaded func(), 
 	if loaded, ok := memory.reserveStream(attachedBytes, detachedPercent); ok {
 		return loaded, nil
 	}
-	return nil, &model.Error{Kind: model.KindOverloaded, Op: "open stream", Target: "follow",
+	return nil, errNoMemory()
+}
+
+func errNoMemory() error {
+	return &model.Error{Kind: model.KindOverloaded, Op: "open stream", Target: "follow",
 		Detail: "this server has no memory for another subscriber; retry later or on another server, or raise its memory limit"}
 }
 

@@ -73,3 +73,18 @@ func TestStreams_AdmitSnapshotsWhileThereIsMemory(t *testing.T) {
 		require.Zero(t, memory.opening)
 	}
 }
+
+func TestStreams_RejectsSecondStreamsFirst(t *testing.T) {
+	meters, err := metrics.New(prometheus.NewRegistry(), "test")
+	require.NoError(t, err)
+	streams := NewStreams(12, time.Minute, meters)
+	countAdmitted := func(open func() (func(), error)) (admitted int) {
+		for _, err := open(); err == nil; _, err = open() {
+			admitted++
+		}
+		return admitted
+	}
+	require.Equal(t, 8, countAdmitted(func() (func(), error) { return streams.OpenFollow(true, nil) }))
+	require.Equal(t, 1, countAdmitted(func() (func(), error) { return streams.Open("sse", true) }))
+	require.Equal(t, 3, countAdmitted(func() (func(), error) { return streams.OpenFollow(false, nil) }))
+}

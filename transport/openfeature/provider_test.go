@@ -68,7 +68,7 @@ func (s *fakeServer) RoundTrip(r *http.Request) (*http.Response, error) {
 				time.Sleep(2 * time.Second)
 			}
 			m = &hoistv1.FollowResponse{
-				Frame: &hoistv1.FollowResponse_Progress{Progress: &hoistv1.Progress{Epoch: "e", Revision: 1, AcceptsReports: true}},
+				Frame: &hoistv1.FollowResponse_Progress{Progress: &hoistv1.Progress{Epoch: "e", Revision: 1}},
 			}
 		}
 	}()

@@ -3,18 +3,19 @@ package stream
 import (
 	"sync"
 	"time"
-
-	"github.com/hoistflags/hoist/transport/internal/reconnect"
 )
 
 const (
-	pollDuration = 950 * time.Millisecond // see Request.Poll; below markEvery, so that a poll does not race with a periodic mark
+	pollDuration = 950 * time.Millisecond // see Request.Poll; below maxMarkInterval, so that a poll does not race with a periodic mark
 	pollWithin   = 100 * time.Millisecond // reconnect window after a poll
 
 	stalePollAge       = 15 * time.Second // polls are paced while the data is older than this
 	maxStalePollWithin = 30 * time.Second
 	maxSearchWithin    = time.Minute          // see Progress.retry_within_ms
 	returnGap          = 5 * time.Millisecond // the intended time between two subscribers that return
+
+	secondGap       = 10 * time.Millisecond // the intended time between two new second streams
+	maxSecondWithin = time.Minute
 )
 
 // returnPacer spreads the subscribers that keep returning to a server whose data is old. Without a quorum they all do, and could keep a
@@ -41,18 +42,8 @@ func (p *returnPacer) pollWindow(age time.Duration) time.Duration {
 	return max(p.nextWindow(maxStalePollWithin), pollWithin)
 }
 
-// isCrowded reports whether more subscribers have returned than the pace allows in a second.
-func (p *returnPacer) isCrowded() bool {
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	return time.Until(p.nextFree) > time.Second
-}
-
-// dismissNext reports whether one more subscriber may be told that its stream is late. If all looked for another server at once, their
-// attempts would time out and be repeated. If many come back, there is probably no better server, and the others follow slowly.
-func (h *Hub) dismissNext() bool {
-	if h.searches.isCrowded() {
-		return h.dismissals.AllowAt(int(time.Second / returnGap))
-	}
-	return h.dismissals.AllowAt(reconnect.MovesPerSecond)
+// secondWindow returns the time within which the subscribers of a hub with this many streams should open a second stream. After a fault of
+// another upstream, many of them need one.
+func secondWindow(streams int64) time.Duration {
+	return min(time.Duration(streams)*secondGap, maxSecondWithin)
 }

@@ -22,5 +22,15 @@ func Delay(failures int, outage time.Duration) time.Duration {
 	if outage < EarlyPeriod {
 		limit = earlyLimit
 	}
+	return delayUpTo(limit, failures)
+}
+
+// Resume is Delay for a subscriber that has data and can reach none of its addresses, which it tries in turn. It serves that data without
+// the latest kills, so the delays of a round add up to at most 5 s however long the outage lasts.
+func Resume(failures, addresses int) time.Duration {
+	return delayUpTo(earlyLimit/time.Duration(addresses), failures)
+}
+
+func delayUpTo(limit time.Duration, failures int) time.Duration {
 	return rand.N(min(limit, firstLimit<<min(failures, 6)))
 }

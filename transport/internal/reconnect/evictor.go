@@ -16,7 +16,7 @@ const recheckAfter = 2 * time.Second
 
 // The paces of evictions; see Evictor.ForStream.
 const (
-	MovesPerSecond   = 2000 // one server accepts this many new streams
+	movesPerSecond   = 2000 // one server accepts this many new streams
 	returnsPerSecond = 100
 )
 
@@ -41,7 +41,7 @@ func (e *Evictor) ForStream() (shouldEvict func() bool) {
 			sawCurrent = true
 			return false
 		case sawCurrent:
-			return e.moves.AllowAt(MovesPerSecond)
+			return e.moves.AllowAt(movesPerSecond)
 		}
 		return time.Since(openedAt) >= recheckAfter && e.returns.AllowAt(returnsPerSecond)
 	}

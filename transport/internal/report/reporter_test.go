@@ -111,8 +111,6 @@ func (f *reporterFixture) requestConfirmationOfRevision(revision uint64) {
 	}, false)
 }
 
-func progressAcceptingReports() *hoistv1.Progress { return &hoistv1.Progress{AcceptsReports: true} }
-
 func reportedRevisions(requests []*reportRequest) (list []uint64) {
 	for _, m := range requests {
 		list = append(list, m.GetStatus().GetRevision())
@@ -132,7 +130,7 @@ func describeBatches(requests []*reportRequest) (list []string) {
 
 func TestReporter_ConfirmsOnlyOnRequest(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		s := startReporter(t, Config{}, progressAcceptingReports())
+		s := startReporter(t, Config{}, &hoistv1.Progress{})
 		require.Equal(t, []uint64{1}, reportedRevisions(s.firstUpstream.takeRequests()), "at the start")
 		s.receiveFrameAtRevision(2, &hoistv1.FollowResponse{})
 		require.Empty(t, s.firstUpstream.takeRequests())
@@ -149,7 +147,7 @@ func TestReporter_ConfirmsOnlyOnRequest(t *testing.T) {
 
 func TestReporter_ConfirmsDespiteFailures(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		s := startReporter(t, Config{}, progressAcceptingReports())
+		s := startReporter(t, Config{}, &hoistv1.Progress{})
 		s.firstUpstream.respondWith(func(ctx context.Context, m *reportRequest) (bool, error) {
 			if m.GetUsage() != nil {
 				<-ctx.Done()
@@ -182,7 +180,7 @@ func TestReporter_ResendsTheSameBatch(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
-				s := startReporter(t, Config{}, progressAcceptingReports())
+				s := startReporter(t, Config{}, &hoistv1.Progress{})
 				s.firstUpstream.failWith(c.err)
 				s.Counter().Add("f", "on", 3)
 				time.Sleep(sdkInterval)
@@ -198,7 +196,7 @@ func TestReporter_ResendsTheSameBatch(t *testing.T) {
 
 func TestReporter_FinalReportFailsOver(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		s := startReporter(t, Config{}, progressAcceptingReports())
+		s := startReporter(t, Config{}, &hoistv1.Progress{})
 		s.firstUpstream.takeRequests()
 		s.firstUpstream.failWith(errors.New("reset"))
 		s.Counter().Add("f", "on", 3)
@@ -212,7 +210,7 @@ func TestReporter_FinalReportFailsOver(t *testing.T) {
 func TestReporter_SendsContextsOnlyIfClientAndServerOptIn(t *testing.T) {
 	for _, c := range []struct{ optedIn, accepted bool }{{true, true}, {true, false}, {false, true}} {
 		synctest.Test(t, func(t *testing.T) {
-			s := startReporter(t, Config{SampleContexts: c.optedIn}, &hoistv1.Progress{AcceptsReports: true, AcceptsContexts: c.accepted})
+			s := startReporter(t, Config{SampleContexts: c.optedIn}, &hoistv1.Progress{AcceptsContexts: c.accepted})
 			flag, err := evaluator.Compile(&evaluator.Flag{
 				Key: "f", Kind: evaluator.KindConfig, Type: evaluator.TypeBoolean, Value: new(evaluator.Bool(true)),
 			})
@@ -226,7 +224,7 @@ func TestReporter_SendsContextsOnlyIfClientAndServerOptIn(t *testing.T) {
 
 func TestReporter_EdgeConfirmsAfterItsClients(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		s := startReporter(t, Config{Identity: Identity{Edge: true}}, progressAcceptingReports())
+		s := startReporter(t, Config{Identity: Identity{Edge: true}}, &hoistv1.Progress{})
 		s.firstUpstream.takeRequests()
 		clients := make([]*hoistv1.ClientStatus, 3000)
 		for i := range clients {
@@ -277,7 +275,7 @@ func TestIdentity_Defaults(t *testing.T) {
 
 func TestReporter_KeysNameTheirSender(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		s := startReporter(t, Config{Identity: Identity{Application: "shop"}}, progressAcceptingReports())
+		s := startReporter(t, Config{Identity: Identity{Application: "shop"}}, &hoistv1.Progress{})
 		const keys = maxKeysWithBatch + 1 // the last key needs a request of its own
 		for i := range keys {
 			s.Counter().Add(fmt.Sprint("f", i), "on", 1)

@@ -33,7 +33,7 @@ func (f *reporterFixture) countRequestInRollouts(t *testing.T, n int) {
 
 func TestRequests_AreSplitAndSentOnce(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		f := startReporter(t, Config{}, &hoistv1.Progress{AcceptsReports: true})
+		f := startReporter(t, Config{}, &hoistv1.Progress{})
 		require.False(t, f.firstUpstream.takeRequests()[0].GetStatus().GetCountsRequests())
 
 		f.firstUpstream.failWith(connect.NewWireError(connect.CodePermissionDenied, errors.New("denied")))
@@ -55,7 +55,7 @@ func TestRequests_AreSplitAndSentOnce(t *testing.T) {
 
 func TestRequests_EndIdlenessAtOnce(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		f := startReporter(t, Config{}, &hoistv1.Progress{AcceptsReports: true})
+		f := startReporter(t, Config{}, &hoistv1.Progress{})
 		f.firstUpstream.takeRequests()
 		require.NoError(t, f.Flush(t.Context()))
 		require.True(t, f.firstUpstream.takeRequests()[0].GetStatus().GetIdle())

@@ -51,10 +51,10 @@ func (g *reconnectGroup) startSubscribers(ctx context.Context, r *reconnectOptio
 
 // followWithRetries subscribes until ctx ends, with the same backoff as the Go client.
 func (g *reconnectGroup) followWithRetries(ctx context.Context, s *subscriber) error {
-	for failures, servedAt := 0, time.Now(); ctx.Err() == nil; {
+	for failures := 0; ctx.Err() == nil; {
 		progressed, pause, err := g.follow(ctx, s)
 		if progressed {
-			failures, servedAt = 0, time.Now()
+			failures = 0
 		}
 		switch {
 		case errors.Is(err, errStreamGap):
@@ -63,7 +63,7 @@ func (g *reconnectGroup) followWithRetries(ctx context.Context, s *subscriber) e
 			g.rejected.Add(1)
 		}
 		if err != nil {
-			pause = backoff.Delay(failures, time.Since(servedAt))
+			pause = backoff.Resume(failures, 1)
 			failures++
 		}
 		timing.SleepUntil(ctx, time.Now().Add(pause))

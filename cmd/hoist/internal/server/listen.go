@@ -8,6 +8,7 @@ import (
 	"syscall"
 
 	"github.com/hoistflags/hoist/cmd/hoist/internal/failure"
+	"github.com/hoistflags/hoist/internal/system/gate"
 )
 
 // listen opens the API's listener and adds a hint to common errors, such as a port that is in use.
@@ -15,7 +16,7 @@ func listen(ctx context.Context, addr string) (net.Listener, error) {
 	var lc net.ListenConfig
 	listener, err := lc.Listen(ctx, "tcp", addr)
 	if err == nil {
-		return listener, nil
+		return gate.Listen(listener), nil
 	}
 	var opErr *net.OpError
 	reason := err.Error()

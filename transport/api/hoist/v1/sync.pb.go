@@ -1265,7 +1265,12 @@ type FollowRequest struct {
 	HasOwners bool `protobuf:"varint,11,opt,name=has_owners,json=hasOwners,proto3" json:"has_owners,omitempty"`
 	// The subscriber received its state with the token of this request, and did not only load it from a cache file. A scoped token gets
 	// only the flags in its scope and their dependencies. Without this field, its stream therefore always begins with a snapshot.
-	SameToken     bool `protobuf:"varint,12,opt,name=same_token,json=sameToken,proto3" json:"same_token,omitempty"`
+	SameToken bool `protobuf:"varint,12,opt,name=same_token,json=sameToken,proto3" json:"same_token,omitempty"`
+	// The subscriber already has a timely stream to another upstream. A server that is nearly full rejects such a request.
+	Second bool `protobuf:"varint,13,opt,name=second,proto3" json:"second,omitempty"`
+	// The subscriber follows two upstreams where it can, so a change does not wait until it notices that one has failed. An upstream with
+	// many subscribers may then send a progress mark only every 5 s.
+	RareMarks     bool `protobuf:"varint,14,opt,name=rare_marks,json=rareMarks,proto3" json:"rare_marks,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1380,6 +1385,20 @@ func (x *FollowRequest) GetHasOwners() bool {
 func (x *FollowRequest) GetSameToken() bool {
 	if x != nil {
 		return x.SameToken
+	}
+	return false
+}
+
+func (x *FollowRequest) GetSecond() bool {
+	if x != nil {
+		return x.Second
+	}
+	return false
+}
+
+func (x *FollowRequest) GetRareMarks() bool {
+	if x != nil {
+		return x.RareMarks
 	}
 	return false
 }
@@ -2102,7 +2121,9 @@ type Progress struct {
 	Revision uint64                 `protobuf:"varint,2,opt,name=revision,proto3" json:"revision,omitempty"`
 	// Milliseconds since the server last confirmed that it was current.
 	AgeMs int64 `protobuf:"varint,3,opt,name=age_ms,json=ageMs,proto3" json:"age_ms,omitempty"`
-	// Always true. Subscribers of early releases send ReportUseRequest.status, usage and downstream only if it is set.
+	// Never set. Every upstream accepts reports.
+	//
+	// Deprecated: Marked as deprecated in hoist/v1/sync.proto.
 	AcceptsReports bool `protobuf:"varint,4,opt,name=accepts_reports,json=acceptsReports,proto3" json:"accepts_reports,omitempty"`
 	// The server keeps recent contexts for the impact preview, and accepts ApplicationUsage.sampled_contexts.
 	AcceptsContexts bool `protobuf:"varint,5,opt,name=accepts_contexts,json=acceptsContexts,proto3" json:"accepts_contexts,omitempty"`
@@ -2113,8 +2134,14 @@ type Progress struct {
 	// Set only in a stream's first mark, if that is late already. The subscriber waits for a random time of up to this many milliseconds
 	// before it looks for a more current server again.
 	RetryWithinMs int64 `protobuf:"varint,8,opt,name=retry_within_ms,json=retryWithinMs,proto3" json:"retry_within_ms,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	// A random number that identifies the process of the upstream, also behind a load balancer. 0 means that a second stream is of no use,
+	// as on a lone server.
+	Upstream uint32 `protobuf:"varint,9,opt,name=upstream,proto3" json:"upstream,omitempty"`
+	// While this stream is timely, the subscriber waits for a random time of up to this many milliseconds before each attempt to open a
+	// second one.
+	SecondWithinMs int64 `protobuf:"varint,10,opt,name=second_within_ms,json=secondWithinMs,proto3" json:"second_within_ms,omitempty"`
+	unknownFields  protoimpl.UnknownFields
+	sizeCache      protoimpl.SizeCache
 }
 
 func (x *Progress) Reset() {
@@ -2168,6 +2195,7 @@ func (x *Progress) GetAgeMs() int64 {
 	return 0
 }
 
+// Deprecated: Marked as deprecated in hoist/v1/sync.proto.
 func (x *Progress) GetAcceptsReports() bool {
 	if x != nil {
 		return x.AcceptsReports
@@ -2199,6 +2227,20 @@ func (x *Progress) GetLateAfterMs() int64 {
 func (x *Progress) GetRetryWithinMs() int64 {
 	if x != nil {
 		return x.RetryWithinMs
+	}
+	return 0
+}
+
+func (x *Progress) GetUpstream() uint32 {
+	if x != nil {
+		return x.Upstream
+	}
+	return 0
+}
+
+func (x *Progress) GetSecondWithinMs() int64 {
+	if x != nil {
+		return x.SecondWithinMs
 	}
 	return 0
 }
@@ -2304,8 +2346,10 @@ type GoAway struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Reason        string                 `protobuf:"bytes,1,opt,name=reason,proto3" json:"reason,omitempty"`
 	RetryWithinMs int64                  `protobuf:"varint,2,opt,name=retry_within_ms,json=retryWithinMs,proto3" json:"retry_within_ms,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	// Replaces retry_within_ms for a subscriber that still has another stream.
+	SecondWithinMs int64 `protobuf:"varint,3,opt,name=second_within_ms,json=secondWithinMs,proto3" json:"second_within_ms,omitempty"`
+	unknownFields  protoimpl.UnknownFields
+	sizeCache      protoimpl.SizeCache
 }
 
 func (x *GoAway) Reset() {
@@ -2348,6 +2392,13 @@ func (x *GoAway) GetReason() string {
 func (x *GoAway) GetRetryWithinMs() int64 {
 	if x != nil {
 		return x.RetryWithinMs
+	}
+	return 0
+}
+
+func (x *GoAway) GetSecondWithinMs() int64 {
+	if x != nil {
+		return x.SecondWithinMs
 	}
 	return 0
 }
@@ -2465,7 +2516,7 @@ const file_hoist_v1_sync_proto_rawDesc = "" +
 	"\x05count\x18\x02 \x01(\x04R\x05count\"<\n" +
 	"\x10ContextAttribute\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x14\n" +
-	"\x05types\x18\x02 \x03(\tR\x05types\"\x8a\x03\n" +
+	"\x05types\x18\x02 \x03(\tR\x05types\"\xc1\x03\n" +
 	"\rFollowRequest\x12 \n" +
 	"\venvironment\x18\x01 \x01(\tR\venvironment\x12\x14\n" +
 	"\x05epoch\x18\x02 \x01(\tR\x05epoch\x12\x1a\n" +
@@ -2483,7 +2534,10 @@ const file_hoist_v1_sync_proto_rawDesc = "" +
 	"\n" +
 	"has_owners\x18\v \x01(\bR\thasOwners\x12\x1d\n" +
 	"\n" +
-	"same_token\x18\f \x01(\bR\tsameToken\"]\n" +
+	"same_token\x18\f \x01(\bR\tsameToken\x12\x16\n" +
+	"\x06second\x18\r \x01(\bR\x06second\x12\x1d\n" +
+	"\n" +
+	"rare_marks\x18\x0e \x01(\bR\trareMarks\"]\n" +
 	"\n" +
 	"LastChange\x12\x14\n" +
 	"\x05epoch\x18\x01 \x01(\tR\x05epoch\x12\x1a\n" +
@@ -2546,23 +2600,27 @@ const file_hoist_v1_sync_proto_rawDesc = "" +
 	"\brevision\x18\x02 \x01(\x04R\brevision\x12\x16\n" +
 	"\x06remove\x18\x03 \x03(\tR\x06remove\x12\x16\n" +
 	"\x06append\x18\x04 \x03(\tR\x06append\x12\x1a\n" +
-	"\bincluded\x18\x05 \x01(\rR\bincluded\"\x8b\x02\n" +
+	"\bincluded\x18\x05 \x01(\rR\bincluded\"\xd5\x02\n" +
 	"\bProgress\x12\x14\n" +
 	"\x05epoch\x18\x01 \x01(\tR\x05epoch\x12\x1a\n" +
 	"\brevision\x18\x02 \x01(\x04R\brevision\x12\x15\n" +
-	"\x06age_ms\x18\x03 \x01(\x03R\x05ageMs\x12'\n" +
-	"\x0faccepts_reports\x18\x04 \x01(\bR\x0eacceptsReports\x12)\n" +
+	"\x06age_ms\x18\x03 \x01(\x03R\x05ageMs\x12+\n" +
+	"\x0faccepts_reports\x18\x04 \x01(\bB\x02\x18\x01R\x0eacceptsReports\x12)\n" +
 	"\x10accepts_contexts\x18\x05 \x01(\bR\x0facceptsContexts\x12\x16\n" +
 	"\x06owners\x18\x06 \x01(\bR\x06owners\x12\"\n" +
 	"\rlate_after_ms\x18\a \x01(\x03R\vlateAfterMs\x12&\n" +
-	"\x0fretry_within_ms\x18\b \x01(\x03R\rretryWithinMs\",\n" +
+	"\x0fretry_within_ms\x18\b \x01(\x03R\rretryWithinMs\x12\x1a\n" +
+	"\bupstream\x18\t \x01(\rR\bupstream\x12(\n" +
+	"\x10second_within_ms\x18\n" +
+	" \x01(\x03R\x0esecondWithinMs\",\n" +
 	"\x0eConfirmRequest\x12\x1a\n" +
 	"\brevision\x18\x01 \x01(\x04R\brevision\",\n" +
 	"\x05Reset\x12#\n" +
-	"\rhead_revision\x18\x01 \x01(\x04R\fheadRevision\"H\n" +
+	"\rhead_revision\x18\x01 \x01(\x04R\fheadRevision\"r\n" +
 	"\x06GoAway\x12\x16\n" +
 	"\x06reason\x18\x01 \x01(\tR\x06reason\x12&\n" +
-	"\x0fretry_within_ms\x18\x02 \x01(\x03R\rretryWithinMs*X\n" +
+	"\x0fretry_within_ms\x18\x02 \x01(\x03R\rretryWithinMs\x12(\n" +
+	"\x10second_within_ms\x18\x03 \x01(\x03R\x0esecondWithinMs*X\n" +
 	"\n" +
 	"RecordKind\x12\x1b\n" +
 	"\x17RECORD_KIND_UNSPECIFIED\x10\x00\x12\x14\n" +

@@ -136,8 +136,7 @@ func (s *scenario) resolveNameTo(ips ...string) {
 }
 
 func TestSearch_NameWithSeveralAddressesSurvivesFrozenServer(t *testing.T) {
-	rotating := slices.DeleteFunc(inProcessSDKs(), func(s sdk) bool { return s.name == "java" }) // its guide asks for a list
-	forEachSDK(t, rotating, onSharedServer(func(s *scenario) {
+	forEachSDK(t, inProcessSDKs(), onSharedServer(func(s *scenario) {
 		s.resolveNameTo("127.0.0.1", "127.0.0.2", "127.0.0.3", "127.0.0.4") // the last one refuses connections
 		_, port, err := net.SplitHostPort(s.proxy.address)
 		require.NoError(s, err)

@@ -25,6 +25,9 @@ final class Assembly {
    */
   boolean reset;
 
+  /** The copy comes from a snapshot that is not served yet. The replica clears it like reset. */
+  boolean hasOwnSnapshot;
+
   /** The buffered parts of an incomplete snapshot or difference. */
   private final List<List<Frame.Definition>> parts = new ArrayList<>();
 
@@ -39,6 +42,13 @@ final class Assembly {
 
   Assembly(Copy from) {
     copy = from;
+  }
+
+  /** Continues from the served copy, if the other stream has brought that at least as far. */
+  void catchUp(Copy served) {
+    if (continues(served.epoch()) && copy.revision() <= served.revision()) {
+      copy = served;
+    }
   }
 
   /**
@@ -84,6 +94,7 @@ final class Assembly {
       copy =
           new Copy(
               builder.build(), part.epoch(), part.revision(), part.revision(), part.changedAt());
+      hasOwnSnapshot = true;
     }
     return part.last();
   }
@@ -99,17 +110,20 @@ final class Assembly {
     if (part.more()) {
       return false;
     }
-    Map<String, String> records = takeRecords();
-    if (part.to() > copy.revision()) {
-      Environment before = copy.environment();
-      Environment.Builder builder = before.edit();
-      for (Frame.MemberEdit edit : part.edits()) {
+    if (part.to() <= copy.revision()) {
+      parts.clear();
+      return true;
+    }
+    Environment before = copy.environment();
+    Environment.Builder builder = before.edit();
+    for (Frame.MemberEdit edit : part.edits()) {
+      if (edit.revision() > copy.revision()) {
         builder.put(applyEdit(before, edit));
       }
-      records.forEach((name, record) -> builder.update(name, record, before));
-      part.removals().forEach(builder::remove);
-      copy = new Copy(builder.build(), copy.epoch(), part.to(), part.to(), part.changedAt());
     }
+    takeRecords().forEach((name, record) -> builder.update(name, record, before));
+    part.removals().forEach(builder::remove);
+    copy = new Copy(builder.build(), copy.epoch(), part.to(), part.to(), part.changedAt());
     return true;
   }
 

@@ -1,5 +1,6 @@
 package com.github.hoistflags;
 
+import com.github.hoistflags.Subscription.Role;
 import com.github.hoistflags.internal.Environment;
 import java.io.IOException;
 import java.util.ArrayList;
@@ -12,11 +13,15 @@ import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.Semaphore;
 import java.util.concurrent.TimeUnit;
+import java.util.function.BooleanSupplier;
 
-/** Serves one stream after another, and passes their frames to the replica. */
+/**
+ * Searches for streams, lets a {@link StreamPair} serve them, and passes their frames to the
+ * replica.
+ */
 final class Follower {
-  /** Lets a process that was paused read the frames that have arrived meanwhile. */
-  private static final int GRACE_MS = 100;
+  /** A client whose flags are stale sooner needs frequent progress marks. */
+  private static final int MIN_STALE_MS_FOR_RARE_MARKS = 15_000;
 
   /**
    * If a poll's first progress mark precedes its end by this much, nothing buffers the response.
@@ -38,24 +43,27 @@ final class Follower {
   private final Replica replica;
   private final Events events;
   private final Workers workers;
+  private final Http http;
 
   /** Null if reporting is turned off. */
   private final StatusReporter status;
 
   private final LateAttempts lateAttempts = new LateAttempts();
 
-  /** Interrupts the waits of a client without a stream. */
+  /** Interrupts the waits of the follower's thread. */
   private final Semaphore wake = new Semaphore(0);
 
   private volatile Server current;
 
-  // Only the stream's thread uses these.
+  /** The number of failed streams since a frame was served. */
+  private volatile int failures;
+
+  // Only the follower's thread uses these.
+
+  private final SecondSeeker seeker;
 
   /** For each address that has failed during the start, whether it refused the connection. */
   private final Map<Server, Boolean> refused = new HashMap<>();
-
-  /** The number of failed streams since a frame was served. */
-  private int failures;
 
   private boolean polling;
   private int bufferedPolls;
@@ -71,20 +79,14 @@ final class Follower {
   /** The number of those calls that preceded the newest stream. */
   private long covered;
 
-  /**
-   * The served stream, once it has delivered a progress mark. Others are not interrupted, so
-   * frequent calls cannot starve them.
-   */
-  private Subscription established;
+  /** The current or most recent first stream. */
+  private Subscription first;
 
-  /** The stream that has replaced the served one, until it is served itself. */
-  private Subscription successor;
-
-  private boolean superseded;
   private boolean stopped;
 
   Follower(
       List<Server> servers,
+      Http http,
       Replica replica,
       Events events,
       Workers workers,
@@ -93,7 +95,9 @@ final class Follower {
     this.replica = replica;
     this.events = events;
     this.workers = workers;
+    this.http = http;
     this.status = status;
+    seeker = new SecondSeeker(this, workers, wake);
     // With its own order for each client, those of a failed server spread over all others.
     Collections.shuffle(this.servers);
     current = this.servers.get(0);
@@ -113,38 +117,33 @@ final class Follower {
 
   /** Follows servers until the thread is interrupted. */
   void run() throws InterruptedException {
-    Server first = current;
+    Server next = current;
     while (!Thread.interrupted()) {
-      Subscription stream = hasSuccessor() ? takeSuccessor() : new Connecting(first).run();
-      if (stream == null) {
+      Subscription found = new Connecting(next).run();
+      if (found == null) {
         return;
       }
-      double pauseMs = 0;
-      Throwable failure = null;
-      try (stream) {
-        pauseMs = serve(stream);
-      } catch (IOException | RuntimeException | Error e) {
-        failure = e;
-      }
-      if (hasSuccessor()) {
-        continue;
+      ServedStream last;
+      boolean superseded;
+      try (StreamPair pair = new StreamPair(this, seeker, wake)) {
+        last = pair.serve(found);
+        superseded = pair.isSuperseded();
       }
       markSynced();
-      first = stream.server;
-      if (failure != null) {
-        if (wasSuperseded()) {
-          continue;
-        }
-        recordFailure(stream, failure);
-        pauseMs = failurePauseMs();
+      Subscription stream = last.subscription;
+      next = stream.server;
+      if (last.goAway == null && (superseded || isStopped())) {
+        continue;
       }
       // A poll ends without a reason to leave its server.
-      if (failure != null || !stream.poll || stream.lateness.hasOldMark()) {
-        first = serverAfter(first, 1);
+      if (last.goAway == null || !stream.isPoll() || stream.lateness.hasOldMark()) {
+        next = serverAfter(next, 1);
       }
-      wake.drainPermits();
-      if (!needsNewStream()) {
-        wake.tryAcquire(Clock.nanos(pauseMs), TimeUnit.NANOSECONDS);
+      if (last.goAway == null) {
+        recordFailure(stream, last.failure);
+        pause(failurePauseMs());
+      } else {
+        pause(leave(stream, last.goAway));
       }
     }
   }
@@ -157,7 +156,6 @@ final class Follower {
         return false;
       }
       waiting.put(confirmed, ++requests);
-      supersede();
       wake.release();
     }
     try {
@@ -173,12 +171,43 @@ final class Follower {
   synchronized void stop() {
     stopped = true;
     waiting.keySet().forEach(confirmed -> confirmed.complete(false));
-    if (successor != null) {
-      successor.close();
+  }
+
+  /** Reports whether a call of waitCurrent has followed the request of a stream. */
+  synchronized boolean wasCalledSince(Subscription stream) {
+    return requests > stream.covered;
+  }
+
+  /** Sends the reports to the server of a stream from now on. */
+  synchronized void makeFirst(Subscription stream) {
+    first = stream;
+    current = stream.server;
+    if (status != null) {
+      status.begin();
     }
   }
 
-  private Server serverAfter(Server server, int steps) {
+  ServedStream startServing(Subscription stream) {
+    return new ServedStream(stream, replica, workers, wake, this::apply);
+  }
+
+  /** Returns a stream that is better than a late one, or null once none is needed. */
+  Subscription findSuccessor(Subscription late, BooleanSupplier isNeeded)
+      throws InterruptedException {
+    return new Replacing(late, isNeeded).run();
+  }
+
+  void closeIdleConnections() {
+    http.renewCalls();
+  }
+
+  /** Reports whether a stream in this role requests rare progress marks. */
+  boolean hasRareMarks(Role role) {
+    return (role == Role.FIRST || role == Role.SECOND)
+        && replica.staleAfterMs >= MIN_STALE_MS_FOR_RARE_MARKS;
+  }
+
+  Server serverAfter(Server server, int steps) {
     return servers.get((servers.indexOf(server) + steps) % servers.size());
   }
 
@@ -201,103 +230,76 @@ final class Follower {
   }
 
   /** Opens a stream that continues from the served state. */
-  private Subscription subscribe(Server server, boolean poll, int timeoutMs) {
+  Subscription subscribe(Server server, Role role, int timeoutMs) {
     long calls;
     synchronized (this) {
       calls = covered = requests;
     }
     return new Subscription(
-        server, request(replica.resumableEpoch(), poll), poll, calls, timeoutMs);
+        server, request(replica.resumableEpoch(), role), role, calls, timeoutMs, wake);
   }
 
-  /**
-   * Applies the frames of a stream until a go-away, and returns the delay before the next stream.
-   */
-  private double serve(Subscription stream) throws IOException, InterruptedException {
-    prepareStream(stream);
-    // The frames may overlap with changes that were served since the request.
-    Assembly assembly = replica.begin();
-    boolean supervised = false;
-    try (ReadAhead frames = new ReadAhead(stream::next, replica, workers)) {
-      while (true) {
-        ReadAhead.Arrival arrival = frames.next();
-        Frame frame = arrival.frame();
-        if (frame instanceof Frame.GoAway away) {
-          if (stream.poll) {
-            finishPoll(Clock.now() - stream.firstMarkAt);
-            if (!polling) {
-              return 0; // The delay paces polls, and a kill must not wait for it.
-            }
-          }
-          return Clock.jitter(Math.min(Backoff.LONGEST_MS, Math.max(1, away.retryWithinMs())));
-        }
-        if (status != null) {
-          status.negotiate(frame);
-        }
-        boolean served = replica.take(assembly, frame, arrival.sentAt());
-        frames.applied(served);
-        if (status != null) {
-          status.observe(frame, served);
-        }
-        failures = served ? 0 : failures;
-        if (frame instanceof Frame.Progress mark) {
-          if (served) {
-            confirm(stream, mark);
-          }
-          if (!supervised) { // From now on, the stream cannot change the history.
-            supervised = true;
-            workers.keepRunning(() -> supervise(stream));
-          }
-        }
+  /** Runs in the thread of each served stream. */
+  private boolean apply(Subscription stream, Assembly assembly, ReadAhead.Arrival arrival)
+      throws IOException {
+    Frame frame = arrival.frame();
+    boolean isFirst = isFirst(stream);
+    if (status != null && isFirst) {
+      status.negotiate(frame);
+    }
+    boolean served = replica.take(assembly, frame, arrival.sentAt(), isFirst);
+    if (served) {
+      failures = 0;
+    }
+    observe(stream, frame, served);
+    return served;
+  }
+
+  /** Handles a frame that was applied. The lock keeps a takeover from intervening. */
+  private synchronized void observe(Subscription stream, Frame frame, boolean served) {
+    if (status != null && stream == first) {
+      status.observe(frame, served);
+    } else if (status != null) {
+      status.observeSecond();
+    }
+    if (!served || !(frame instanceof Frame.Progress mark)) {
+      return;
+    }
+    if (stream == first) {
+      lateAttempts.recordMark(mark);
+      if (mark.leadMs() > 0) {
+        markSynced();
       }
     }
+    waiting.forEach(
+        (confirmed, request) -> {
+          if (request <= stream.covered && !replica.stale()) {
+            confirmed.complete(true);
+          }
+        });
   }
 
-  /**
-   * Searches for a successor whenever a stream is late, and aborts the stream once there is one.
-   */
-  private void supervise(Subscription stream) throws InterruptedException {
-    Lateness lateness = stream.lateness;
-    for (lateness.changed.drainPermits(); !stream.closed; lateness.changed.drainPermits()) {
-      double remainingMs = lateness.remainingMs();
-      if (remainingMs > 0) {
-        lateness.changed.tryAcquire(Clock.nanos(remainingMs), TimeUnit.NANOSECONDS);
-        continue;
-      }
-      Thread.sleep(GRACE_MS);
-      Subscription winner = new Replacing(stream).run();
-      if (winner != null) {
-        handOver(stream, winner);
-        return;
+  /** Handles the go-away of the last stream, and returns the delay before the next stream. */
+  private double leave(Subscription stream, Frame.GoAway away) {
+    if (stream.isPoll()) {
+      finishPoll(Clock.now() - stream.firstMarkAt);
+      if (!polling) {
+        return 0; // The delay paces polls, and a kill must not wait for it.
       }
     }
+    return Clock.jitter(Math.min(Backoff.LONGEST_MS, Math.max(1, away.retryWithinMs())));
   }
 
-  /**
-   * The stream's thread closes a stream before it looks for a successor, so it finds every one that
-   * is accepted here.
-   */
-  private synchronized void handOver(Subscription late, Subscription winner) {
-    if (late.closed || stopped) {
-      winner.close();
-    } else {
-      successor = winner;
-      late.abort();
+  /** Waits, unless waitCurrent needs a stream. */
+  private void pause(double pauseMs) throws InterruptedException {
+    double end = Clock.now() + pauseMs;
+    while (!needsNewStream() && Clock.now() < end) {
+      wake.tryAcquire(Clock.nanos(end - Clock.now()), TimeUnit.NANOSECONDS);
     }
-  }
-
-  private synchronized boolean hasSuccessor() {
-    return successor != null;
-  }
-
-  private synchronized Subscription takeSuccessor() {
-    Subscription stream = successor;
-    successor = null;
-    return stream;
   }
 
   /** Encodes a FollowRequest. An empty epoch requests a snapshot. */
-  private Wire.Writer request(String epoch, boolean poll) {
+  private Wire.Writer request(String epoch, Role role) {
     Copy served = replica.copy;
     return new Wire.Writer()
         .text(2, epoch)
@@ -307,8 +309,10 @@ final class Follower {
         .bool(6, true) // member_edits
         .message(7, StatusReporter.lastChange(served))
         .message(8, status == null ? null : status.identity.encode())
-        .bool(9, poll)
-        .bool(12, replica.synced); // same_token
+        .bool(9, role == Role.POLL)
+        .bool(12, replica.synced) // same_token
+        .bool(13, role == Role.SECOND)
+        .bool(14, hasRareMarks(role));
   }
 
   /**
@@ -347,7 +351,9 @@ final class Follower {
    * failed.
    */
   private double failurePauseMs() {
-    return Backoff.delayMs(Math.max(0, failures - servers.size()), replica.outageMs());
+    double limitMs =
+        Backoff.outageLimitMs(!replica.copy.isEmpty(), servers.size(), replica.outageMs());
+    return Backoff.delayMs(Math.max(0, failures - servers.size()), limitMs);
   }
 
   /**
@@ -361,41 +367,8 @@ final class Follower {
     }
   }
 
-  private synchronized void prepareStream(Subscription stream) {
-    current = stream.server;
-    established = null;
-    superseded = false;
-    if (status != null) {
-      status.begin();
-    }
-  }
-
-  /** Handles a progress mark that was served. */
-  private synchronized void confirm(Subscription stream, Frame.Progress mark) {
-    lateAttempts.recordMark(mark);
-    if (mark.leadMs() > 0) {
-      markSynced();
-    }
-    established = stream;
-    waiting.forEach(
-        (confirmed, request) -> {
-          if (request > stream.covered) {
-            supersede();
-          } else if (!replica.stale()) {
-            confirmed.complete(true);
-          }
-        });
-  }
-
-  private void supersede() {
-    if (established != null && !superseded) {
-      superseded = true;
-      established.abort();
-    }
-  }
-
-  private synchronized boolean wasSuperseded() {
-    return superseded || stopped;
+  private synchronized boolean isFirst(Subscription stream) {
+    return stream == first;
   }
 
   private synchronized boolean isStopped() {
@@ -446,7 +419,7 @@ final class Follower {
       next = serverAfter(server, 1);
       return subscribe(
           current,
-          polling,
+          polling ? Role.POLL : Role.FIRST,
           polling && failures > 0 ? Subscription.SILENCE_MS : Subscription.FIRST_MARK_MS);
     }
 
@@ -467,18 +440,20 @@ final class Follower {
   /** The search for the successor of a late stream. The first attempt with a better mark wins. */
   private final class Replacing extends Search {
     private final Subscription late;
+    private final BooleanSupplier isNeeded;
     private final Set<Server> tried = new HashSet<>();
     private Server last;
 
-    Replacing(Subscription late) {
-      super(workers, late.lateness.changed);
+    Replacing(Subscription late, BooleanSupplier isNeeded) {
+      super(workers, wake);
+      this.isNeeded = isNeeded;
       this.late = late;
       last = late.server;
     }
 
     @Override
     boolean isOver() {
-      return late.closed || late.lateness.remainingMs() > 0;
+      return !isNeeded.getAsBoolean();
     }
 
     @Override
@@ -513,16 +488,12 @@ final class Follower {
       }
       last = server;
       lateAttempts.recordAttempt();
-      return subscribe(server, false, Subscription.FIRST_MARK_MS);
+      return subscribe(server, Role.FIRST, Subscription.FIRST_MARK_MS);
     }
 
     @Override
     Frame read(Subscription attempt) throws IOException, InterruptedException {
-      while (true) {
-        if (attempt.readAhead() instanceof Frame.Progress mark) {
-          return mark;
-        }
-      }
+      return attempt.readAheadToMark();
     }
 
     @Override

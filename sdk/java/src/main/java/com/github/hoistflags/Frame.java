@@ -31,7 +31,9 @@ interface Frame {
       long ageMs,
       boolean acceptsContexts,
       long lateAfterMs,
-      long retryWithinMs)
+      long retryWithinMs,
+      long upstream,
+      long secondWithinMs)
       implements Frame {
     private static final long DEFAULT_LATE_AFTER_MS = 10_000;
 
@@ -48,7 +50,7 @@ interface Frame {
     }
   }
 
-  record GoAway(long retryWithinMs) implements Frame {}
+  record GoAway(long retryWithinMs, long secondWithinMs) implements Frame {}
 
   record Reset() implements Frame {}
 
@@ -90,9 +92,18 @@ interface Frame {
                       edit.text(1), edit.number(2), edit.texts(3), edit.texts(4), edit.number(5))));
     } else if (response.hasMessage(3)) {
       Wire.Message m = response.message(3);
-      return new Progress(m.text(1), m.number(2), m.number(3), m.bool(5), m.number(7), m.number(8));
+      return new Progress(
+          m.text(1),
+          m.number(2),
+          m.number(3),
+          m.bool(5),
+          m.number(7),
+          m.number(8),
+          m.number(9),
+          m.number(10));
     } else if (response.hasMessage(4)) {
-      return new GoAway(response.message(4).number(2));
+      Wire.Message m = response.message(4);
+      return new GoAway(m.number(2), m.number(3));
     } else if (response.hasMessage(5)) {
       return new Reset();
     }

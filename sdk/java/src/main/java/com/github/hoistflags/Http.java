@@ -3,6 +3,8 @@ package com.github.hoistflags;
 import java.net.http.HttpClient;
 import java.util.Arrays;
 import java.util.List;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.ExecutorService;
 import java.util.concurrent.Executors;
 import javax.net.ssl.SSLContext;
@@ -12,30 +14,70 @@ final class Http {
   final ExecutorService executor =
       Executors.newCachedThreadPool(task -> Workers.daemon(task, "hoist-http"));
 
-  final HttpClient calls;
+  volatile HttpClient calls;
 
   /**
    * Streams have their own pool. An idle connection of a call may have died with the last stream.
    */
   final HttpClient streams;
 
-  private final List<Runnable> shutdowns;
+  private final HttpClient.Builder builder =
+      HttpClient.newBuilder().version(HttpClient.Version.HTTP_1_1).executor(executor);
+
+  private final CompletableFuture<Void> closed = new CompletableFuture<>();
+  private final List<DirectClient> directClients = new CopyOnWriteArrayList<>();
+  private final Runnable shutDownStreams;
+
+  /** Guarded by this. */
+  private Runnable shutDownCalls;
 
   /** The SSL context is null for the JVM's. */
   Http(SSLContext sslContext) {
-    HttpClient.Builder builder =
-        HttpClient.newBuilder().version(HttpClient.Version.HTTP_1_1).executor(executor);
     if (sslContext != null) {
       builder.sslContext(sslContext);
     }
     calls = builder.build();
     streams = builder.build();
-    shutdowns = List.of(shutdownOf(calls), shutdownOf(streams));
+    shutDownCalls = shutdownOf(calls);
+    shutDownStreams = shutdownOf(streams);
+  }
+
+  /** Returns a client for an address, which this object closes. */
+  DirectClient addDirectClient(String address) {
+    DirectClient client = new DirectClient(address, streams.sslContext());
+    directClients.add(client);
+    return client;
+  }
+
+  /**
+   * Makes later calls use new connections. An HttpClient cannot close only its idle connections, so
+   * it is replaced, and shut down once its calls have had their time.
+   */
+  synchronized void renewCalls() {
+    if (executor.isShutdown()) {
+      return;
+    }
+    directClients.forEach(DirectClient::closeIdle);
+    Runnable shutDownOld = shutDownCalls;
+    calls = builder.build();
+    shutDownCalls = shutdownOf(calls);
+    executor.execute(
+        () -> {
+          try {
+            Clock.await(closed, Server.CALL_TIMEOUT_MS);
+          } catch (InterruptedException e) {
+            Thread.currentThread().interrupt();
+          }
+          shutDownOld.run();
+        });
   }
 
   /** Closes the idle connections and ends the threads. Cancel all exchanges first. */
-  void close() {
-    shutdowns.forEach(Runnable::run);
+  synchronized void close() {
+    closed.complete(null);
+    directClients.forEach(DirectClient::close);
+    shutDownCalls.run();
+    shutDownStreams.run();
     executor.shutdown();
   }
 

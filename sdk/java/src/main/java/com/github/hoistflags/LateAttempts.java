@@ -24,7 +24,7 @@ final class LateAttempts {
    */
   synchronized double pauseMs(int addresses, boolean isStarting) {
     int beyondRound = attempts - Math.max(addresses, MIN_ROUND_SIZE);
-    double pauseMs = beyondRound < 0 ? 0 : Backoff.delayMs(beyondRound, Double.POSITIVE_INFINITY);
+    double pauseMs = beyondRound < 0 ? 0 : Backoff.delayMs(beyondRound, Backoff.LONGEST_MS);
     return isStarting ? pauseMs : Math.max(pauseMs, notBefore - Clock.now());
   }
 

@@ -9,16 +9,22 @@ import java.util.concurrent.Semaphore;
  */
 final class Lateness {
   /** Gets a permit at each progress mark. */
-  final Semaphore changed = new Semaphore(0);
+  private final Semaphore changed;
 
   private double deadline = Double.POSITIVE_INFINITY;
   private double lateAfterMs;
   private double lastFrameAt;
   private boolean oldMark;
+  private Frame.Progress lastMark;
+
+  Lateness(Semaphore changed) {
+    this.changed = changed;
+  }
 
   synchronized void observe(Frame frame) {
     lastFrameAt = Clock.now();
     if (frame instanceof Frame.Progress mark) {
+      lastMark = mark;
       lateAfterMs = mark.lateAfterMs();
       deadline = lastFrameAt + mark.leadMs();
       oldMark = mark.leadMs() <= 0;
@@ -26,6 +32,11 @@ final class Lateness {
     } else if (!oldMark && (frame instanceof Frame.Snapshot || frame instanceof Frame.Difference)) {
       deadline = lastFrameAt + lateAfterMs; // Marks wait behind a large change.
     }
+  }
+
+  /** Returns the last progress mark that has arrived, or null. */
+  synchronized Frame.Progress lastMark() {
+    return lastMark;
   }
 
   /** Returns the time until the stream is late. It is not positive for a late stream. */

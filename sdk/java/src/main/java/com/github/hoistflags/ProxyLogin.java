@@ -85,7 +85,7 @@ final class ProxyLogin {
   }
 
   /** Returns the proxy that HttpClient chooses, or null for a direct connection. */
-  private InetSocketAddress proxyFor(URI uri) {
+  InetSocketAddress proxyFor(URI uri) {
     List<Proxy> proxies = selector == null ? List.of() : selector.select(uri);
     return proxies.isEmpty() || proxies.get(0).type() != Proxy.Type.HTTP
         ? null

@@ -75,7 +75,9 @@ final class ReadAhead implements AutoCloseable {
         } else if (frame instanceof Frame.Difference part
             && (waits || part.more() || finder != null)) {
           finder = finder == null ? new KillFinder() : finder;
-          finder.add(part);
+          if (part.to() > replica.copy.revision()) { // The other stream may have delivered it.
+            finder.add(part);
+          }
           if (!part.more() && resets.get() == 0) {
             replica.killEarly(part.epoch(), part.to(), finder.kills(part));
           }

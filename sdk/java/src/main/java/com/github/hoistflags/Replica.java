@@ -59,6 +59,12 @@ final class Replica {
   final double staleAfterMs;
   private final Events events;
 
+  /**
+   * Held while a frame is applied to the served copy, so that two streams do not compile the same
+   * change. Early kills do not wait for it.
+   */
+  private final Object applying = new Object();
+
   /** When the copy was last confirmed current. */
   private volatile double knownAt = Clock.NEVER;
 
@@ -71,12 +77,15 @@ final class Replica {
   /** READY and STALE are withheld, although evaluations may use the cache file. */
   private boolean starting;
 
-  /** The kinds of failure in this outage, if there is one. Only the stream's thread uses it. */
+  /**
+   * The kinds of failure in this outage, if there is one. Only the first stream's thread uses it,
+   * or the follower's while there is no stream.
+   */
   private final Set<String> outageCauses = new HashSet<>();
 
   /**
    * Whether a warning has reported a failure or old flags, and no server has confirmed the flags
-   * since. Only the stream's thread uses it.
+   * since. The same threads use it.
    */
   private boolean warned;
 
@@ -134,7 +143,19 @@ final class Replica {
    * Handles a frame that the server sent at {@code sentAt}, and reports whether its result is
    * served. Throws if the stream is unusable.
    */
-  boolean take(Assembly assembly, Frame frame, double sentAt) throws IOException {
+  boolean take(Assembly assembly, Frame frame, double sentAt, boolean isFirst) throws IOException {
+    // A snapshot does not build on the served copy, so it need not delay the other stream.
+    if (assembly.hasOwnSnapshot || frame instanceof Frame.Snapshot) {
+      return apply(assembly, frame, sentAt, isFirst);
+    }
+    synchronized (applying) {
+      assembly.catchUp(copy);
+      return apply(assembly, frame, sentAt, isFirst);
+    }
+  }
+
+  private boolean apply(Assembly assembly, Frame frame, double sentAt, boolean isFirst)
+      throws IOException {
     try {
       if (!assembly.add(frame, copy.environment())) {
         return false;
@@ -148,7 +169,8 @@ final class Replica {
     return publish(
         assembly,
         sentAt,
-        frame instanceof Frame.Progress mark ? sentAt - Math.max(0, mark.ageMs()) : Clock.NEVER);
+        frame instanceof Frame.Progress mark ? sentAt - Math.max(0, mark.ageMs()) : Clock.NEVER,
+        isFirst);
   }
 
   /**
@@ -240,16 +262,17 @@ final class Replica {
   /**
    * Serves the assembled copy, unless it is older. Histories have no order: a server with another
    * epoch, or one that sent a reset, may belong to a cluster that was restored, or may have missed
-   * that. Its next progress mark decides: the side that was confirmed current more recently wins.
+   * that. Its next progress mark decides: the side that was confirmed current more recently wins. A
+   * second stream never wins.
    */
-  private synchronized boolean publish(Assembly assembly, double sentAt, double confirmedAt)
-      throws IOException {
+  private synchronized boolean publish(
+      Assembly assembly, double sentAt, double confirmedAt, boolean isFirst) throws IOException {
     Copy next = assembly.copy;
     boolean sameHistory = next.epoch().equals(copy.epoch()) && !assembly.reset;
     if (closed || (sameHistory ? next.revision() < copy.revision() : confirmedAt == Clock.NEVER)) {
       return false;
     }
-    if (!sameHistory && confirmedAt < knownAt) {
+    if (!sameHistory && (confirmedAt < knownAt || !isFirst)) {
       throw new IOException(
           "it serves another history (epoch "
               + next.epoch()
@@ -269,7 +292,8 @@ final class Replica {
       warnOfDroppedKills(next);
     }
     earlyKills.values().removeIf(kill -> !sameHistory || kill.revision <= next.revision());
-    if (confirmedAt != Clock.NEVER) {
+    assembly.hasOwnSnapshot = false;
+    if (confirmedAt != Clock.NEVER && isFirst) {
       if (!outageCauses.isEmpty()) {
         recover(sentAt, sentAt - confirmedAt);
       }

@@ -119,7 +119,7 @@ abstract class Search {
   }
 
   private int hedgeDelayMs(Subscription attempt) {
-    if (attempt.poll) {
+    if (attempt.isPoll()) {
       return POLL_HEDGE_MS;
     }
     return isMoving() ? MOVE_HEDGE_MS : HEDGE_MS;

@@ -6,7 +6,6 @@ import java.net.ConnectException;
 import java.net.InetAddress;
 import java.net.URI;
 import java.net.UnknownHostException;
-import java.net.http.HttpClient;
 import java.net.http.HttpRequest;
 import java.nio.ByteBuffer;
 import java.nio.channels.UnresolvedAddressException;
@@ -24,7 +23,7 @@ import javax.net.ssl.TrustManagerFactory;
 final class Server {
   static final String REPORT_USE = "SyncService/ReportUse";
   static final String RECORD_EVENTS = "EventService/Record";
-  private static final double CALL_TIMEOUT_MS = 10_000;
+  static final double CALL_TIMEOUT_MS = 10_000;
 
   /** The base URL. */
   final String address;
@@ -32,11 +31,13 @@ final class Server {
   private final Options options;
   private final Http http;
   private final ProxyLogin proxyLogin = new ProxyLogin();
+  private final DirectClient direct;
 
   private Server(String address, Options options, Http http) {
     this.address = address;
     this.options = options;
     this.http = http;
+    direct = http.addDirectClient(address);
   }
 
   static List<Server> all(Options options, Http http) {
@@ -82,9 +83,10 @@ final class Server {
       }
     }
     String message = Events.describe(failure);
-    if (refused(failure) && message.equals("ConnectException")) {
+    if (refused(failure) && message.matches("ConnectException|Connection refused")) {
       return "connection refused";
-    } else if (message.contains("plaintext connection")) {
+    } else if (message.contains("plaintext connection")
+        || message.contains("unrecognized SSL message")) {
       return "the server does not use TLS; check the port, or write http://";
     } else if (message.contains("PKIX path")) {
       return "the server's certificate is not trusted; pass its CA in the option caFile ("
@@ -95,7 +97,7 @@ final class Server {
   }
 
   Wire.Message call(String method, Wire.Writer request) throws IOException, InterruptedException {
-    try (Exchange exchange = post(http.calls, method, "application/proto", request.toBytes())) {
+    try (Exchange exchange = post(method, request.toBytes(), false)) {
       return exchange.readResponse(Clock.now() + CALL_TIMEOUT_MS);
     }
   }
@@ -108,10 +110,11 @@ final class Server {
             .putInt(message.length)
             .put(message)
             .array();
-    return post(http.streams, "SyncService/Follow", "application/connect+proto", envelope);
+    return post("SyncService/Follow", envelope, true);
   }
 
-  private Exchange post(HttpClient client, String method, String contentType, byte[] body) {
+  private Exchange post(String method, byte[] body, boolean isStream) {
+    String contentType = isStream ? "application/connect+proto" : "application/proto";
     HttpRequest.Builder request =
         HttpRequest.newBuilder()
             .header("Content-Type", contentType)
@@ -126,28 +129,39 @@ final class Server {
     if (!options.environment.isEmpty()) {
       request.header("X-Hoist-Environment", options.environment);
     }
+    String path = "/hoist.v1." + method;
     return new Exchange(
         http.executor,
-        handler -> proxyLogin.send(client, request.uri(resolve(method)).build(), handler),
+        handler -> {
+          HttpRequest built = request.uri(resolve(path)).build();
+          // A proxy resolves the name itself.
+          InetAddress[] ips =
+              proxyLogin.proxyFor(built.uri()) == null
+                  ? InetAddress.getAllByName(direct.host)
+                  : new InetAddress[0];
+          if (ips.length > 1) {
+            direct.send(ips, new DirectClient.Post(path, built.headers(), body, isStream), handler);
+          } else {
+            proxyLogin.send(isStream ? http.streams : http.calls, built, handler);
+          }
+        },
         contentType);
   }
 
   /**
-   * Returns the URL of a method. HttpClient rejects a host name with an underscore, so such a name
-   * is replaced with its current IP address.
+   * Returns the URL of a path. HttpClient rejects a host name with an underscore, so such a name is
+   * replaced with its current IP address.
    */
-  private URI resolve(String method) throws UnknownHostException {
-    URI url = URI.create(address + "/hoist.v1." + method);
+  private URI resolve(String path) throws UnknownHostException {
+    URI url = URI.create(address + path);
     if (url.getHost() != null) {
       return url;
     }
-    String authority = url.getRawAuthority();
-    String host = authority.split(":")[0];
-    String ip = InetAddress.getByName(host).getHostAddress();
+    String ip = InetAddress.getByName(direct.host).getHostAddress();
     return URI.create(
         "http://"
             + (ip.contains(":") ? "[" + ip + "]" : ip)
-            + authority.substring(host.length())
+            + url.getRawAuthority().substring(direct.host.length())
             + url.getRawPath());
   }
 }

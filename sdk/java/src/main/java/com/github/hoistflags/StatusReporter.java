@@ -7,8 +7,8 @@ import java.util.concurrent.Future;
 import java.util.function.Supplier;
 
 /**
- * Reports the served revision at the start of each stream and on request. It does not wait for
- * usage reports, which may be slow.
+ * Reports the served revision when a stream has become the first, and on request. It does not wait
+ * for usage reports, which may be slow.
  */
 final class StatusReporter {
   private static final int MAX_UNREADABLE = 100;
@@ -37,13 +37,13 @@ final class StatusReporter {
   // The remaining fields are guarded by this.
   private long sequence;
 
-  /** Whether a progress mark of the open stream was served. */
+  /** Whether a progress mark of the first stream was served. */
   private boolean marked;
 
   /** Whether a progress mark of any stream was served. */
   private boolean hadStream;
 
-  /** The highest revision that the open stream requested. */
+  /** The highest revision that the first stream requested. */
   private long wanted;
 
   /** The revision that was served when a report last became due. */
@@ -72,7 +72,7 @@ final class StatusReporter {
             .number(3, copy.changedAt());
   }
 
-  /** Prepares for a new stream. */
+  /** Prepares for a new first stream. */
   synchronized void begin() {
     marked = false;
     wanted = 0;
@@ -88,10 +88,16 @@ final class StatusReporter {
     }
   }
 
-  /** Must follow the replica's handling of a frame. */
+  /** Must follow the replica's handling of a frame of the second stream. */
+  synchronized void observeSecond() {
+    if (owesPosition()) {
+      reportSoon();
+    }
+  }
+
+  /** Must follow the replica's handling of a frame of the first stream. */
   synchronized void observe(Frame frame, boolean served) {
-    long revision = replica.copy.revision();
-    boolean report = served && reported < wanted && revision != reported;
+    boolean report = served && owesPosition();
     if (frame instanceof Frame.Progress && served && !marked) {
       abort(); // It may be waiting for the previous server.
       // A request for a confirmation is answered at once, even if it has preceded the mark.
@@ -109,6 +115,10 @@ final class StatusReporter {
     if (report) {
       reportSoon();
     }
+  }
+
+  private boolean owesPosition() {
+    return reported < wanted && replica.copy.revision() != reported;
   }
 
   private void reportAfterMove() throws InterruptedException {

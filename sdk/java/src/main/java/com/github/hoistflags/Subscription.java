@@ -3,10 +3,11 @@ package com.github.hoistflags;
 import java.io.IOException;
 import java.util.Queue;
 import java.util.concurrent.ConcurrentLinkedQueue;
+import java.util.concurrent.Semaphore;
 
 /**
- * One Follow call. A search reads its first frames, and the follower reads the rest. One thread at
- * a time may read.
+ * One Follow call. An attempt reads its first frames, and a {@link ServedStream} reads the rest.
+ * One thread at a time may read.
  */
 final class Subscription implements AutoCloseable {
   /** A stream without a frame for this long has failed, even if no other stream can replace it. */
@@ -15,28 +16,44 @@ final class Subscription implements AutoCloseable {
   /** The same until the first progress mark, so that a buffering proxy is noticed early. */
   static final int FIRST_MARK_MS = 5000;
 
+  /** What a stream was requested as. A takeover does not change it. */
+  enum Role {
+    FIRST,
+    POLL,
+    SECOND,
+
+    /** The stream of a client that gives up on a second one, and so needs frequent marks. */
+    ONLY
+  }
+
   final Server server;
-  final boolean poll;
+  final Role role;
 
   /** The number of calls of waitCurrent that preceded the stream. */
   final long covered;
 
-  final Lateness lateness = new Lateness();
+  final Lateness lateness;
   volatile double firstMarkAt = Double.POSITIVE_INFINITY;
   volatile boolean timedOut;
-  volatile boolean closed;
 
   private final double began = Clock.now();
   private final Exchange exchange;
   private final Queue<ReadAhead.Arrival> unread = new ConcurrentLinkedQueue<>();
   private int timeoutMs;
 
-  Subscription(Server server, Wire.Writer request, boolean poll, long covered, int timeoutMs) {
+  /** Sends the request. Each progress mark releases wake. */
+  Subscription(
+      Server server, Wire.Writer request, Role role, long covered, int timeoutMs, Semaphore wake) {
     this.server = server;
-    this.poll = poll;
+    this.role = role;
+    lateness = new Lateness(wake);
     this.covered = covered;
     this.timeoutMs = timeoutMs;
     exchange = server.follow(request);
+  }
+
+  boolean isPoll() {
+    return role == Role.POLL;
   }
 
   /** Waits for a frame from the server, and keeps it for {@link #next}. */
@@ -44,6 +61,20 @@ final class Subscription implements AutoCloseable {
     ReadAhead.Arrival arrival = receive();
     unread.add(arrival);
     return arrival.frame();
+  }
+
+  /** Calls {@link #readAhead} until it returns a progress mark. */
+  Frame.Progress readAheadToMark() throws IOException, InterruptedException {
+    while (true) {
+      if (readAhead() instanceof Frame.Progress mark) {
+        return mark;
+      }
+    }
+  }
+
+  /** Reports whether a reset is among the frames that {@link #next} has not returned. */
+  boolean hasUnreadReset() {
+    return unread.stream().anyMatch(arrival -> arrival.frame() instanceof Frame.Reset);
   }
 
   /** Reports whether the server has sent a frame that {@link #next} has not returned. */
@@ -63,8 +94,6 @@ final class Subscription implements AutoCloseable {
 
   @Override
   public void close() {
-    closed = true;
-    lateness.changed.release();
     exchange.abort();
     exchange.close();
   }
@@ -85,10 +114,11 @@ final class Subscription implements AutoCloseable {
     if (frame instanceof Frame.Progress) {
       firstMarkAt = Math.min(firstMarkAt, now);
     }
-    if (poll || Double.isFinite(firstMarkAt)) {
+    if (isPoll() || Double.isFinite(firstMarkAt)) {
       timeoutMs = SILENCE_MS;
     }
     lateness.observe(frame);
-    return new ReadAhead.Arrival(frame, poll ? began : now); // A poll may have waited in a buffer.
+    // A poll may have waited in a buffer.
+    return new ReadAhead.Arrival(frame, isPoll() ? began : now);
   }
 }

@@ -62,7 +62,7 @@ final class Upstream implements Backend {
             ? null
             : new StatusReporter(Identity.of(options), replica, workers, this::server);
     http = new Http(options.sslContext);
-    follower = new Follower(Server.all(options, http), replica, events, workers, status);
+    follower = new Follower(Server.all(options, http), http, replica, events, workers, status);
     usage = counter == null ? null : new UsageReporter(counter, status, follower, events);
     requests = counter == null ? null : new RequestReporter(replica, status, this::server, events);
     tracker = new Tracker(replica, events, this::server, options);

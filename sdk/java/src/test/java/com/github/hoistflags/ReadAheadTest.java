@@ -48,8 +48,8 @@ class ReadAheadTest {
     Events events = new Events(new Log());
     Replica replica = new Replica(events, Options.builder().addr("127.0.0.1:1").build());
     Assembly assembly = replica.begin();
-    replica.take(assembly, snapshot(5), Clock.now());
-    replica.take(assembly, new Frame.Progress("e", 5, 0, false, 0, 0), Clock.now());
+    replica.take(assembly, snapshot(5), Clock.now(), true);
+    replica.take(assembly, new Frame.Progress("e", 5, 0, false, 0, 0, 0, 0), Clock.now(), true);
     List<Frame> all = new ArrayList<>(List.of(change(5, 6, flag("checkout", ON, 6))));
     all.addAll(List.of(behind));
     Iterator<Frame> remaining = all.iterator();
@@ -68,7 +68,7 @@ class ReadAheadTest {
       List<String> states = new ArrayList<>(List.of(state(replica)));
       for (int i = 0; i < all.size(); i++) {
         ReadAhead.Arrival arrival = frames.next();
-        frames.applied(replica.take(assembly, arrival.frame(), arrival.sentAt()));
+        frames.applied(replica.take(assembly, arrival.frame(), arrival.sentAt(), true));
         states.add(state(replica));
       }
       assertEquals("ended", assertThrows(IOException.class, () -> frames.next()).getMessage());

@@ -250,6 +250,9 @@ func WriteProblem(w http.ResponseWriter, r *http.Request, e *model.Error, epoch 
 	body = evaluator.String(strings.ToValidUTF8(r.URL.Path, "\uFFFD")).AppendJSON(body)
 	body = append(body, `,"code":`...)
 	body = evaluator.String(string(e.Kind)).AppendJSON(body)
+	if subcode := string(problem.FromError(e).Code); subcode != string(e.Kind) {
+		body = evaluator.String(subcode).AppendJSON(append(body, `,"subcode":`...))
+	}
 	body = append(body, `,"epoch":`...)
 	body = evaluator.String(epoch).AppendJSON(body)
 	body = append(body, `,"revision":`...)

@@ -39,6 +39,8 @@ type (
 		Instance  string `json:"instance,omitempty"`
 		Code      string `json:"code"` // Stable error code for programs.
 		RequestID string `json:"requestId,omitempty"`
+		// More specific code, such as `unknown-flag`, if the error has one.
+		Subcode string `json:"subcode,omitempty"`
 		// Current state of the object, if that state does not permit the requested action.
 		CurrentState string `json:"currentState,omitempty"`
 		// Actions that the object permits in the state `currentState`.

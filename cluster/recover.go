@@ -6,6 +6,7 @@ import (
 	"io"
 	"log/slog"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/google/uuid"
@@ -153,9 +154,12 @@ func checkKillTarget(state *fsm.State, kill fsm.Kill) error {
 }
 
 func missingInRecovery(kind, name string, known []string) error {
+	const maxListed = 10
 	remedy := "correct the name, or omit this kill"
 	if nearest := spelling.Nearest(name, known); nearest != "" {
 		remedy = fmt.Sprintf("did you mean %q?", nearest)
+	} else if len(known) > 0 && len(known) <= maxListed {
+		remedy = "omit this kill, or use one of " + strings.Join(known, ", ")
 	}
 	return fmt.Errorf("%s %q not found in the data to recover; %s", kind, name, remedy)
 }

@@ -202,9 +202,9 @@ func TestRecover_KillsFlagsInFirstState(t *testing.T) {
 		return []fsm.Kill{{Scope: model.Scope{Tenant: tenant, Environment: environment}, Key: key}}
 	}
 	for want, options := range map[string]cluster.RecoverOptions{
-		`tenant "acme" not found in the data to recover; correct the name`:         {Kills: killOf("acme", "dev", "checkout")},
-		`environment "devv" not found in the data to recover; did you mean "dev"`:  {Kills: killOf("default", "devv", "checkout")},
-		`flag "chekout" not found in the data to recover; did you mean "checkout"`: {Kills: killOf("default", "dev", "chekout")},
+		`tenant "acme" not found in the data to recover; omit this kill, or use one of default`: {Kills: killOf("acme", "dev", "checkout")},
+		`environment "devv" not found in the data to recover; did you mean "dev"`:               {Kills: killOf("default", "devv", "checkout")},
+		`flag "chekout" not found in the data to recover; did you mean "checkout"`:              {Kills: killOf("default", "dev", "chekout")},
 		`flag "later" not found`: {Kills: killOf("default", "dev", "later"), StopBefore: later.Revision},
 	} {
 		_, err := cluster.Recover(dir, options)

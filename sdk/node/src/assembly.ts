@@ -19,11 +19,23 @@ export class Assembly {
   #pieces: Record[] = [];
   /** The server cannot resume from the served state. Cleared when the result is published. */
   reset = false;
+  /** The server has sent a snapshot. Cleared when the result is published. */
+  hasOwnSnapshot = false;
+  /** The records of an incomplete diff. They are not decoded yet, because the other stream may deliver the change first. */
+  #upserts: Record[][] = [];
 
   constructor(
     /** The state that the stream resumes from, or has delivered. */
     public copy: Copy,
   ) {}
+
+  /**
+   * Continues from the served copy, which the other stream may have replaced. It keeps a snapshot that is not served yet, because that may
+   * have to replace the served copy, such as a cache file of another token.
+   */
+  catchUp(served: Copy): void {
+    if (!this.hasOwnSnapshot && this.#continues(served.epoch) && this.copy.revision <= served.revision) this.copy = served;
+  }
 
   /** Discards the position. The next snapshot may be from a different history. */
   takeReset(): void {
@@ -40,6 +52,7 @@ export class Assembly {
     const batch = this.#takeBatch();
     this.copy = new Copy(part.epoch, Number(part.revision), Number(part.revision), Number(part.changedAt));
     this.copy.apply(batch, served);
+    this.hasOwnSnapshot = true;
     return true;
   }
 
@@ -50,11 +63,13 @@ export class Assembly {
     if (!this.#continues(part.epoch) || part.from > copy.revision) {
       throw new Gap(`gap in the stream: received a diff from revision ${part.from} at revision ${copy.revision}`);
     }
-    yield* this.#decode(part.upserts);
+    this.#upserts.push(part.upserts);
     if (part.more) return undefined;
+    const upserts = this.#upserts.splice(0);
+    if (part.to <= copy.revision) return [];
+    for (const records of upserts) yield* this.#decode(records);
     const batch = this.#takeBatch();
     for (const removal of part.removals) yield* batch.add(nameOf(removal), null);
-    if (part.to <= copy.revision) return [];
     // Check all edits first, so that a partly applied diff is never served.
     const edits = part.memberEdits.map((edit) => {
       const segment = copy.unreadable.has(SEGMENT + edit.segment) ? undefined : copy.segments.get(edit.segment);
@@ -70,7 +85,8 @@ export class Assembly {
 
   /** Records that nothing else has changed up to the mark's revision. Returns the names that no longer follow an early kill. */
   progress(mark: Progress): string[] {
-    if (!this.#continues(mark.epoch) || this.#parts > 0) throw new Gap("gap in the stream: unexpected progress mark");
+    if (!this.#continues(mark.epoch) || this.#parts + this.#upserts.length > 0)
+      throw new Gap("gap in the stream: unexpected progress mark");
     return this.copy.advance(Number(mark.revision));
   }
 

@@ -7,5 +7,14 @@ const EARLY_OUTAGE_MS = 60_000;
 /** Returns an exponential backoff with full jitter, so that clients that lost the same server do not reconnect together. */
 export function backoff(failures: number, outageMs: number): number {
   const limit = outageMs < EARLY_OUTAGE_MS ? LONGEST_EARLY_PAUSE_MS : LONGEST_PAUSE_MS;
-  return Math.random() * Math.min(limit, FIRST_PAUSE_MS * 2 ** failures);
+  return pauseUpTo(limit, failures);
+}
+
+/** The backoff of a client that has flags and can reach no address. The delays of a round add up to at most 5 s in any outage. */
+export function resumeBackoff(failures: number, addresses: number): number {
+  return pauseUpTo(LONGEST_EARLY_PAUSE_MS / addresses, failures);
+}
+
+function pauseUpTo(limitMs: number, failures: number): number {
+  return Math.random() * Math.min(limitMs, FIRST_PAUSE_MS * 2 ** failures);
 }

@@ -1,17 +1,17 @@
 import type { FollowResponse, Progress } from "./api/hoist/v1/sync_pb.js";
-import { backoff, LONGEST_PAUSE_MS } from "./backoff.js";
+import { backoff, LONGEST_PAUSE_MS, resumeBackoff } from "./backoff.js";
 import { SCHEMA_VERSION } from "./evaluator/definition.js";
 import { messageOf } from "./evaluator/result.js";
 import type { Steps } from "./evaluator/steps.js";
 import type { Events } from "./events.js";
 import { LateAttempts, leadMs, MIN_ROUND_SIZE } from "./lateness.js";
-import type { Replica } from "./replica.js";
+import { Pair, type End, type PairHost } from "./pair.js";
+import { DEFAULT_STALE_AFTER_MS, type Replica } from "./replica.js";
 import { Search, type Plan } from "./search.js";
 import { connectionRefused, ServerError, type Server } from "./server.js";
 import { Backlog } from "./slices.js";
 import type { StatusReporter } from "./status.js";
 import { FIRST_FRAME_MS, Silence, SILENCE_MS, Subscription } from "./subscription.js";
-import { Supervisor } from "./supervisor.js";
 import { deferred, pause, settlesWithin } from "./timing.js";
 
 /** Servers end a poll after a second. If its first progress mark arrives this long before the end, nothing buffers the response. */
@@ -21,18 +21,23 @@ const MAX_BACKLOG = 512;
 /** Ends a stream because `waitCurrent` needs a new one. */
 const SUPERSEDED = new Error("the stream was superseded");
 
-/** Serves one stream after another, and passes their frames to the replica. */
-export class Follower {
+/** Opens streams, and passes their frames to the replica. */
+export class Follower implements PairHost {
   /** The current or most recent server. */
   server: Server;
   /** The number of failed streams since a frame was served. */
   #failures = 0;
+  /** Whether the last failure came before any frame, and was not a rejection. */
+  #isUnreachable = false;
+  /** The frames of all streams, in the order of their arrival. */
+  readonly #backlog = new Backlog();
+  hasSoughtSecond = false;
   /** The delay that the last failure has asked for with Retry-After. */
   #throttledMs = 0;
   /** For each address that has failed during the start, whether it refused the connection. */
   readonly #connectionRefusedBy = new Map<Server, boolean>();
   readonly #lateAttempts = new LateAttempts();
-  #starting = true;
+  starting = true;
   /** Whether the next request is a poll: a stream that the server ends after a second, which makes a buffering proxy deliver it. */
   #polling = false;
   /** Consecutive polls that arrived all at once. */
@@ -67,28 +72,25 @@ export class Follower {
 
   /** All servers, starting with the current or most recent one. */
   get failoverOrder(): Server[] {
-    return this.servers.map((_, i) => this.#serverAfter(this.server, i));
+    return this.servers.map((_, i) => this.serverAfter(this.server, i));
   }
 
   /** Keeps a stream open until the signal aborts. It never rejects. */
   async run(closed: AbortSignal): Promise<void> {
     let first = this.server;
-    let successor: Subscription | undefined;
     while (!closed.aborted) {
-      const stream = successor ?? (await this.#connect(first, closed));
-      if (!stream) break;
-      const supervisor = new Supervisor(stream, () => this.#planToReplace(stream));
-      const end = await this.#serve(stream, supervisor, closed).catch((error: unknown) => ({ error }));
-      successor = supervisor.successor;
-      if (successor || closed.aborted) continue;
+      const found = await this.#connect(first, closed);
+      if (!found) break;
+      const [stream, end] = await this.#servePair(found, closed);
+      if (closed.aborted) break;
       this.#markSynced();
       first = stream.server;
       if ("error" in end && (end.error === SUPERSEDED || !this.#recordFailure(stream, end.error))) continue;
-      const stay = "pauseMs" in end && stream.poll && !stream.lateness.oldMark; // a poll ends without a reason to leave its server
-      if (!stay) first = this.#serverAfter(first);
-      await this.#pause("pauseMs" in end ? end.pauseMs : this.#failurePauseMs(), closed);
+      const stay = "goAway" in end && stream.poll && !stream.lateness.oldMark; // a poll ends without a reason to leave its server
+      if (!stay) first = this.serverAfter(first);
+      const pauseMs = "goAway" in end ? Math.random() * Math.min(LONGEST_PAUSE_MS, Number(end.goAway?.retryWithinMs ?? 0)) : undefined;
+      await this.#pause(pauseMs ?? this.#failurePauseMs(), closed);
     }
-    successor?.close();
     for (const resolve of this.#waiting.keys()) resolve();
   }
 
@@ -107,17 +109,17 @@ export class Follower {
     return !this.#waiting.delete(resolve);
   }
 
-  #serverAfter(server: Server, steps = 1): Server {
+  serverAfter(server: Server, steps = 1): Server {
     return this.servers[(this.servers.indexOf(server) + steps) % this.servers.length]!;
   }
 
   /** Returns the first server from `first` on that has no attempt. A second one would slow down a server that is busy with other clients. */
   #freeServer(first: Server, pending: Subscription[]): Server | undefined {
-    return this.servers.map((_, i) => this.#serverAfter(first, i)).find((server) => pending.every((attempt) => attempt.server !== server));
+    return this.servers.map((_, i) => this.serverAfter(first, i)).find((server) => pending.every((attempt) => attempt.server !== server));
   }
 
   #isMoving(): boolean {
-    return !this.#starting && this.servers.length > 1;
+    return !this.starting && this.servers.length > 1;
   }
 
   async #pause(ms: number, closed: AbortSignal): Promise<void> {
@@ -128,9 +130,23 @@ export class Follower {
     closed.removeEventListener("abort", end);
   }
 
-  #subscribe(server: Server, poll: boolean): Subscription {
+  subscribeBeside(server: Server, isSecond: boolean): Subscription {
+    this.hasSoughtSecond = true;
+    return this.#subscribe(server, false, isSecond ? { second: true } : { rareMarks: false });
+  }
+
+  #subscribe(server: Server, poll: boolean, overrides: { second?: boolean; rareMarks?: boolean } = {}): Subscription {
+    const rareMarks = !poll && this.replica.staleAfterMs >= DEFAULT_STALE_AFTER_MS;
     const reporting = this.status && { reportsUse: true, client: this.status.client };
-    const request = { ...this.replica.resumePosition(), ...reporting, form: SCHEMA_VERSION, memberEdits: true, poll };
+    const request = {
+      ...this.replica.resumePosition(),
+      ...reporting,
+      form: SCHEMA_VERSION,
+      memberEdits: true,
+      poll,
+      rareMarks,
+      ...overrides,
+    };
     const afterFailure = this.#failures > 0;
     if (!poll || afterFailure) server.closeIdleConnections(); // a load balancer can choose another server only for a new connection
     return new Subscription(server, request, this.#requests, poll && afterFailure ? SILENCE_MS : FIRST_FRAME_MS);
@@ -147,7 +163,7 @@ export class Follower {
         const server = this.#freeServer(next, pending);
         if (!server) return undefined;
         this.server = server;
-        next = this.#serverAfter(server);
+        next = this.serverAfter(server);
         return this.#subscribe(server, this.#polling);
       },
       wins: (attempt) => attempt.readAhead().then(() => true),
@@ -166,11 +182,11 @@ export class Follower {
   }
 
   /** Returns the plan of a search for a stream whose first mark is better than those of a late stream. */
-  #planToReplace(late: Subscription): Plan {
+  planToReplace(late: Subscription): Plan {
     let last = late.server;
     const tried = new Set<Server>();
     return {
-      pauseMs: () => this.#lateAttempts.pauseMs(this.servers.length, this.#starting),
+      pauseMs: () => this.#lateAttempts.pauseMs(this.servers.length, this.starting),
       isMoving: () => this.#isMoving(),
       // While its server responds, a slow attempt points to an overload, which more attempts would worsen.
       mayHedge: () => late.lateness.silent,
@@ -178,7 +194,7 @@ export class Follower {
         if (pending.some((attempt) => attempt.hasUnread)) return undefined; // it is receiving a snapshot or a large change
         // The only address may be a load balancer, which chooses a server for each connection.
         const inRound = this.servers.length === 1 && pending.length < MIN_ROUND_SIZE;
-        const server = inRound ? last : this.#freeServer(this.#serverAfter(last), pending);
+        const server = inRound ? last : this.#freeServer(this.serverAfter(last), pending);
         if (!server) return undefined;
         this.#lateAttempts.recordAttempt();
         return this.#subscribe((last = server), false);
@@ -198,57 +214,80 @@ export class Follower {
     };
   }
 
-  /** Applies the frames of a stream until a go-away, and returns the delay before reconnecting. It closes the stream. */
-  async #serve(stream: Subscription, supervisor: Supervisor, closed: AbortSignal): Promise<{ pauseMs: number }> {
-    const stop = () => stream.abort();
-    closed.addEventListener("abort", stop);
-    if (closed.aborted) stop();
-    this.server = stream.server;
-    this.#interrupt = undefined;
-    this.replica.begin();
+  /** Serves a stream, and those that join or replace it. Returns the last one, and how it has ended. */
+  #servePair(stream: Subscription, closed: AbortSignal): Promise<[Subscription, End]> {
+    return new Promise((resolve) => {
+      const stop = () => pair.abort();
+      const pair = new Pair(this, stream, (last, end) => {
+        closed.removeEventListener("abort", stop);
+        resolve([last, end]);
+      });
+      closed.addEventListener("abort", stop);
+      if (closed.aborted) stop();
+    });
+  }
+
+  reportTo(first: Subscription): void {
+    this.server = first.server;
+    if (!first.settled) this.#interrupt = undefined;
     this.status?.begin();
-    const backlog = new Backlog((error) => stream.abort(error));
+  }
+
+  async serve(stream: Subscription, pair: Pair): Promise<End> {
+    const backlog = this.#backlog;
+    const candidate = this.replica.begin(() => stream === pair.first);
+    const outcome: { failure?: End } = {};
+    let end: End;
     try {
       for (;;) {
         const { frame, sentAt } = await stream.next();
+        stream.throwIfAborted(); // its successor may change the history
         if (frame.case === "goAway") {
           if (stream.poll) this.#finishPoll(stream.firstMarkAt);
-          if (stream.poll && !this.#polling) return { pauseMs: 0 }; // the delay paces polls, and a kill must not wait for it
-          return { pauseMs: Math.random() * Math.min(LONGEST_PAUSE_MS, Math.max(1, Number(frame.value.retryWithinMs))) };
+          end = { goAway: stream.poll && !this.#polling ? undefined : frame.value }; // its delay paces polls, and a kill must not wait
+          break;
         }
-        this.status?.negotiate(frame);
-        backlog.add(this.#handle(frame, this.replica.take(frame, sentAt), stream, supervisor));
+        if (candidate.isFirst()) this.status?.negotiate(frame);
+        backlog.add(this.#handle(frame, this.replica.take(candidate, frame, sentAt), stream, pair, outcome));
         // A diff takes effect with its last part. Reading up to that part first reaches a kill behind it sooner.
         if (frame.case !== "difference" || !frame.value.more || backlog.size > MAX_BACKLOG) backlog.run();
-        if (backlog.size > 0) this.replica.overtake();
+        if (backlog.size > 0) this.replica.overtake(candidate);
         if (backlog.size > MAX_BACKLOG) await backlog.done;
       }
-    } finally {
-      supervisor.stop();
-      stream.close();
-      closed.removeEventListener("abort", stop);
-      await backlog.done; // the next stream resumes after the frames that have arrived
+    } catch (error) {
+      end = { error };
+    }
+    stream.close();
+    backlog.run();
+    await backlog.done; // the next stream resumes after the frames that have arrived
+    return outcome.failure ?? end;
+  }
+
+  /** Runs the replica's steps for a frame, and reports the result. An error ends the stream, whose later frames are then skipped. */
+  *#handle(frame: FollowResponse["frame"], steps: Steps<boolean>, stream: Subscription, pair: Pair, outcome: { failure?: End }): Steps {
+    if (outcome.failure) return;
+    try {
+      const served = yield* steps;
+      if (served) this.#failures = 0;
+      if (stream === pair.first) this.status?.observe(frame, served);
+      if (frame.case !== "progress") return;
+      if (served && stream === pair.first) this.#confirm(pair, frame.value);
+      stream.settled = true;
+      pair.update();
+    } catch (error) {
+      outcome.failure = { error };
+      stream.abort(error);
     }
   }
 
-  /** Runs the replica's steps for a frame, and reports the result. */
-  *#handle(frame: FollowResponse["frame"], steps: Steps<boolean>, stream: Subscription, supervisor: Supervisor): Steps {
-    const served = yield* steps;
-    this.status?.observe(frame, served);
-    if (served) this.#failures = 0;
-    if (frame.case !== "progress") return;
-    supervisor.update(); // not before the first mark is handled, because until then the stream may change the history
-    if (served) this.#confirm(stream, frame.value);
-  }
-
-  /** Handles a progress mark that was served. */
-  #confirm(stream: Subscription, mark: Progress): void {
+  /** Handles a progress mark of the first stream that was served. */
+  #confirm(pair: Pair, mark: Progress): void {
     this.#lateAttempts.recordMark(mark);
     if (leadMs(mark) > 0) this.#markSynced();
     this.#thawed = false;
-    const supersede = (this.#interrupt = () => stream.abort(SUPERSEDED));
+    const supersede = (this.#interrupt = () => pair.abort(SUPERSEDED));
     for (const [resolve, request] of this.#waiting) {
-      if (request > stream.covered) supersede();
+      if (request > pair.first.covered) supersede();
       else if (!this.replica.stale && this.#waiting.delete(resolve)) resolve();
     }
   }
@@ -259,7 +298,7 @@ export class Follower {
    */
   #markSynced(): void {
     if (!this.replica.synced) return;
-    this.#starting = false;
+    this.starting = false;
     this.#first.synced.resolve();
   }
 
@@ -271,14 +310,16 @@ export class Follower {
   }
 
   /** Handles the failure of a stream while no other stream is served. Returns false if it is due to a frozen process, and is ignored. */
-  #recordFailure({ server }: Subscription, cause: unknown): boolean {
+  #recordFailure({ server, lateness }: Subscription, cause: unknown): boolean {
     if (cause instanceof Silence && cause.frozen && !this.#thawed) {
       this.#thawed = true;
       return false;
     }
     this.#polling ||= cause instanceof Silence && cause.beforeFirstMark;
     const error = new Error(`subscription to ${server.address} failed: ${describe(cause)}`, { cause });
-    this.replica.lose(error, cause instanceof ServerError && cause.permanent ? cause.code : "outage");
+    const rejection = cause instanceof ServerError && cause.permanent ? cause.code : undefined;
+    this.replica.lose(error, rejection ?? "outage");
+    this.#isUnreachable = !lateness.hasFrame && rejection === undefined;
     this.#failures++;
     // One throttled address must not delay the failover to the others.
     this.#throttledMs = cause instanceof ServerError && this.#failures >= this.servers.length ? cause.retryAfterMs : 0;
@@ -292,7 +333,9 @@ export class Follower {
   /** Returns the backoff of a client without a stream. It grows once every address could have failed. */
   #failurePauseMs(): number {
     const throttledMs = this.#failures > 0 ? Math.min(LONGEST_PAUSE_MS, this.#throttledMs) : 0;
-    return throttledMs + backoff(Math.max(0, this.#failures - this.servers.length), this.replica.outageMs);
+    const failures = Math.max(0, this.#failures - this.servers.length);
+    const resumes = this.#isUnreachable && this.replica.copy.epoch !== "";
+    return throttledMs + (resumes ? resumeBackoff(failures, this.servers.length) : backoff(failures, this.replica.outageMs));
   }
 }
 

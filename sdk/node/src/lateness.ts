@@ -4,6 +4,8 @@ import { backoff } from "./backoff.js";
 
 /** The limit of a progress mark that has none. */
 const DEFAULT_LATE_AFTER_MS = 10_000;
+/** Lets a process that was paused or blocked read the frames that have arrived meanwhile. */
+const GRACE_MS = 100;
 
 function lateAfterMs(mark: Progress): number {
   return Number(mark.lateAfterMs) || DEFAULT_LATE_AFTER_MS;
@@ -18,6 +20,10 @@ export function leadMs(mark: Progress): number {
 export class Lateness {
   /** Whether the last progress mark was late on arrival. */
   oldMark = false;
+  /** The last progress mark. */
+  mark: Progress | undefined;
+  /** When `checkOverdueInMs` first found the stream late; undefined while it is timely. */
+  #lateSince: number | undefined;
   #deadline = Infinity;
   #lateAfterMs = 0;
   #lastFrameAt = 0;
@@ -32,9 +38,21 @@ export class Lateness {
     return performance.now() - this.#lastFrameAt >= this.#lateAfterMs;
   }
 
+  get hasFrame(): boolean {
+    return this.#lastFrameAt > 0;
+  }
+
+  /** Returns the time until the next check is due. It is not positive once the stream has been found late for a grace period. */
+  checkOverdueInMs(): number {
+    const { remainingMs } = this;
+    this.#lateSince = remainingMs > 0 ? undefined : (this.#lateSince ?? performance.now());
+    return this.#lateSince === undefined ? remainingMs : this.#lateSince + GRACE_MS - performance.now();
+  }
+
   observe(frame: FollowResponse["frame"]): void {
     const now = (this.#lastFrameAt = performance.now());
     if (frame.case === "progress") {
+      this.mark = frame.value;
       this.#lateAfterMs = lateAfterMs(frame.value);
       this.#deadline = now + leadMs(frame.value);
       this.oldMark = this.#deadline <= now;

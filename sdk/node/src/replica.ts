@@ -7,6 +7,7 @@ import type { Events } from "./events.js";
 import { KillFinder } from "./kills.js";
 import { runInSlices } from "./slices.js";
 
+export const DEFAULT_STALE_AFTER_MS = 15_000;
 /** Limits the warnings about the kills that one change of history drops. */
 const MAX_NAMED_KILLS = 1000;
 /** An older progress mark causes a warning. A first mark of at most this age ends an outage of the start. */
@@ -18,6 +19,16 @@ const HARMLESS_AGE_MS = 10_000;
 interface Mark {
   sentAt: number;
   ageMs: number;
+}
+
+/** What a replica keeps for one stream. */
+export interface Candidate {
+  readonly assembly: Assembly;
+  readonly killFinder: KillFinder;
+  /** The number of reset frames that have arrived but are not taken yet. */
+  resetsAhead: number;
+  /** Whether it is the first stream. The marks of the second are no reason for a warning. */
+  readonly isFirst: () => boolean;
 }
 
 /** The part of a replica that the cache file stores. */
@@ -55,13 +66,9 @@ export class Replica implements Kept {
   checking: Promise<void> | undefined;
   /** The CHANGED events that were emitted during `checking`, when not all references were known. */
   #incompleteEvents: { changed: string[]; flags: string[] }[] = [];
-  #killFinder = new KillFinder();
-  /** The number of reset frames that have arrived but are not taken yet. */
-  #resetsAhead = 0;
   #closed = false;
   /** When the copy was last confirmed current, by the monotonic clock. */
   #knownAt = -Infinity;
-  #assembly = new Assembly(this.copy);
   #announced: "READY" | "STALE" | undefined;
   /** Lasts from a failed stream until a server confirms the flags. `topics` are the kinds of failure that were reported. */
   #outage: { began: number; topics: Set<string> } | undefined;
@@ -72,7 +79,7 @@ export class Replica implements Kept {
 
   constructor(
     private readonly events: Events,
-    private readonly staleAfterMs = 15_000,
+    readonly staleAfterMs = DEFAULT_STALE_AFTER_MS,
   ) {}
 
   get ageMs(): number {
@@ -104,10 +111,8 @@ export class Replica implements Kept {
   }
 
   /** Prepares for the frames of a new stream. They may overlap with changes that were served since its request. */
-  begin(): void {
-    this.#assembly = new Assembly(this.complete ? this.copy : new Copy());
-    this.#killFinder = new KillFinder();
-    this.#resetsAhead = 0;
+  begin(isFirst: () => boolean): Candidate {
+    return { assembly: new Assembly(this.complete ? this.copy : new Copy()), killFinder: new KillFinder(), resetsAhead: 0, isFirst };
   }
 
   /** Returns the position to request for a new stream. */
@@ -124,19 +129,19 @@ export class Replica implements Kept {
 
   /**
    * Returns the steps that handle a frame that the server sent at `sentAt`. They return whether its result is served, and throw if the
-   * stream is unusable. Call it when the frame arrives, and run the steps after those of the previous frame.
+   * stream is unusable. Call it when the frame arrives, and run the steps after those of the previous frame of any stream.
    */
-  take(frame: FollowResponse["frame"], sentAt: number): Steps<boolean> {
-    this.#killFinder.observe(frame);
-    if (frame.case === "reset") this.#resetsAhead++;
-    return this.#handle(frame, sentAt);
+  take(candidate: Candidate, frame: FollowResponse["frame"], sentAt: number): Steps<boolean> {
+    candidate.killFinder.observe(frame);
+    if (frame.case === "reset") candidate.resetsAhead++;
+    return this.#handle(candidate, frame, sentAt);
   }
 
-  /** Serves the kills of the newest frame, whose steps have not finished. */
-  overtake(): void {
-    if (this.#resetsAhead > 0 || this.#assembly.reset) return; // the revisions of two histories are not comparable
+  /** Serves the kills of a stream's newest frame, whose steps have not finished. */
+  overtake(candidate: Candidate): void {
+    if (candidate.resetsAhead > 0 || candidate.assembly.reset) return; // the revisions of two histories are not comparable
     const { copy } = this;
-    const kills = this.#killFinder.kills();
+    const kills = candidate.killFinder.kills();
     if (!kills?.flags.length || kills.epoch !== copy.epoch || kills.revision <= copy.newestRevision) return;
     for (const flag of kills.flags) copy.killEarly(flag, kills.revision);
     this.version++;
@@ -146,21 +151,23 @@ export class Replica implements Kept {
     );
   }
 
-  *#handle(frame: FollowResponse["frame"], sentAt: number): Steps<boolean> {
+  *#handle(candidate: Candidate, frame: FollowResponse["frame"], sentAt: number): Steps<boolean> {
+    const { assembly } = candidate;
+    assembly.catchUp(this.copy);
     try {
       switch (frame.case) {
         case "reset":
-          this.#resetsAhead--;
-          this.#assembly.takeReset();
+          candidate.resetsAhead--;
+          assembly.takeReset();
           return false;
         case "snapshot":
-          return (yield* this.#assembly.snapshot(frame.value, this.copy)) && (yield* this.#publish([]));
+          return (yield* assembly.snapshot(frame.value, this.copy)) && (yield* this.#publish(candidate, []));
         case "difference": {
-          const changed = yield* this.#assembly.difference(frame.value);
-          return changed !== undefined && (yield* this.#publish(changed));
+          const changed = yield* assembly.difference(frame.value);
+          return changed !== undefined && (yield* this.#publish(candidate, changed));
         }
         case "progress":
-          return yield* this.#publish(this.#assembly.progress(frame.value), { sentAt, ageMs: Math.max(0, Number(frame.value.ageMs)) });
+          return yield* this.#publish(candidate, assembly.progress(frame.value), { sentAt, ageMs: Math.max(0, Number(frame.value.ageMs)) });
         default:
           return false; // ignore frame types of later releases; the known types carry all required data
       }
@@ -218,10 +225,10 @@ export class Replica implements Kept {
    * reset, may belong to a cluster that was restored or rolled back, or may have missed that. Its next progress mark decides: the side
    * that was known to be current more recently wins.
    */
-  *#publish(changed: string[], mark?: Mark): Steps<boolean> {
+  *#publish({ assembly, isFirst }: Candidate, changed: string[], mark?: Mark): Steps<boolean> {
     const knownAt = mark && mark.sentAt - mark.ageMs;
-    const [before, next] = [this.copy, this.#assembly.copy];
-    const sameHistory = next.epoch === before.epoch && !this.#assembly.reset;
+    const [before, next] = [this.copy, assembly.copy];
+    const sameHistory = next.epoch === before.epoch && !assembly.reset;
     if (sameHistory) {
       if (next.revision < before.revision) return false;
     } else if (knownAt === undefined) {
@@ -236,12 +243,13 @@ export class Replica implements Kept {
         this.position = NO_POSITION;
       } else if (next.revision < before.newestRevision) return false; // it would undo a kill, which may have overtaken the steps above
     }
-    if (this.#assembly.reset) {
+    if (assembly.reset) {
       this.events.log(`the server could not verify that revision ${before.revision} is from its history; it was replaced by a snapshot`);
-      this.#assembly.reset = false;
+      assembly.reset = false;
       this.resetAt = performance.now();
     }
-    if (mark) {
+    assembly.hasOwnSnapshot = false;
+    if (mark && isFirst()) {
       this.#recover(mark);
       this.#logMark(mark);
     }

@@ -21,14 +21,12 @@ function runSlice<T>(steps: Steps<T>): IteratorResult<void, T> {
   }
 }
 
-/** Runs jobs in order. After a job has thrown, no further job runs. */
+/** Runs jobs in order. A job must not throw. */
 export class Backlog {
-  /** Settles when no started job is left, and rejects with the error of a job that ran in the background. */
+  /** Resolves when no started job is left. */
   done = Promise.resolve();
   readonly #jobs: Steps[] = [];
   #running = false;
-
-  constructor(private readonly onError: (error: unknown) => void) {}
 
   /** The number of unfinished jobs. */
   get size(): number {
@@ -39,12 +37,12 @@ export class Backlog {
     this.#jobs.push(job);
   }
 
-  /** Runs the jobs until none is left. Unless they are running already, the first slice runs in this call, which then throws its error. */
+  /** Runs the jobs until none is left. Unless they are running already, the first slice runs in this call. */
   run(): void {
     if (this.#running) return;
     this.#running = true;
     const steps = this.#drain();
-    if (!runSlice(steps).done) (this.done = runInSlices(steps)).catch(this.onError);
+    if (!runSlice(steps).done) this.done = runInSlices(steps);
   }
 
   *#drain(): Steps {

@@ -22,11 +22,11 @@ export class StatusReporter {
   /** Whether the application has flushed while no request was running, and has begun none since. */
   idle = false;
   #sequence = 0n;
-  /** Whether a progress mark of the open stream was served. */
+  /** Whether a progress mark of the first stream was served. */
   #marked = false;
   /** Whether a progress mark of any stream was served. */
   #hadStream = false;
-  /** The highest revision that the open stream asked for. */
+  /** The highest revision that the first stream asked for. */
   #wanted = 0;
   /** The revision that was served when a report last became due. */
   #reported = 0;
@@ -42,8 +42,9 @@ export class StatusReporter {
     private readonly report: (status: ClientStatus, signal: AbortSignal) => Promise<unknown>,
   ) {}
 
-  /** Prepares for a new stream. */
+  /** Prepares for a stream whose server gets the reports from now on. */
   begin(): void {
+    this.#abort(); // it may be waiting for the previous server
     this.#marked = false;
     this.#wanted = 0;
   }
@@ -59,7 +60,6 @@ export class StatusReporter {
     let due = served && this.#reported < this.#wanted && revision !== this.#reported;
     if (frame.case === "progress") {
       if (served && !this.#marked) {
-        this.#abort(); // it may be waiting for the previous server
         // A request for a confirmation is answered at once, even if it has preceded the mark.
         if (this.#hadStream && this.#wanted === 0) setTimeout(() => this.#schedule(), MOVE_PAUSE_MS * (1 + Math.random())).unref();
         else due = true;

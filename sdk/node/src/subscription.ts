@@ -31,6 +31,11 @@ export class Silence extends Error {
 /** One Follow call. A search reads its first frames with `readAhead`, and the follower reads all with `next`. */
 export class Subscription {
   readonly poll: boolean;
+  readonly rareMarks: boolean;
+  /** Whether it was requested as a second stream. */
+  readonly isSecond: boolean;
+  /** Whether a progress mark was handled, so that the stream can no longer change the history. */
+  settled = false;
   readonly lateness = new Lateness();
   firstMarkAt: number | undefined;
   readonly #began = performance.now();
@@ -46,6 +51,8 @@ export class Subscription {
     private timeoutMs: number,
   ) {
     this.poll = request.poll ?? false;
+    this.rareMarks = request.rareMarks ?? false;
+    this.isSecond = request.second ?? false;
     this.#messages = server.stream(SyncService.method.follow, request, this.#controller.signal);
   }
 
@@ -69,6 +76,10 @@ export class Subscription {
   /** Makes reads fail with this reason. */
   abort(reason?: unknown): void {
     this.#controller.abort(reason);
+  }
+
+  throwIfAborted(): void {
+    this.#controller.signal.throwIfAborted();
   }
 
   /** Ends the call. */

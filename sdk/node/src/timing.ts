@@ -1,5 +1,8 @@
 import { setTimeout as sleep } from "node:timers/promises";
 
+/** Node runs a timer with a longer delay at once. */
+export const LONGEST_TIMER_MS = 2e9;
+
 /**
  * Keeps the process alive until the returned function is called. The timers of `pause`, `startWatchdog` and `within` do not, because they
  * belong to background work.

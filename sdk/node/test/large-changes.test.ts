@@ -29,12 +29,13 @@ function serving(t: Scope, records: Parameters<typeof snapshot>[1] = initial) {
   const changes: string[] = [];
   events.on("CHANGED", ({ flags }) => changes.push(...flags));
   t.after(() => replica.close());
-  const take = (frame: Frame) => replica.take(create(FollowResponseSchema, { frame }).frame, performance.now());
+  const candidate = replica.begin(() => true);
+  const overtake = () => replica.overtake(candidate);
+  const take = (frame: Frame) => replica.take(candidate, create(FollowResponseSchema, { frame }).frame, performance.now());
   const apply = (...frames: Frame[]) => frames.map((frame) => runToEnd(take(frame)));
   const value = (key: string, targetingKey = "new0") => replica.copy.evaluate(key, { targetingKey }).value;
-  replica.begin();
   apply(snapshot(5n, records), progress(5n));
-  return { events, replica, changes, take, apply, value };
+  return { events, replica, changes, take, apply, overtake, value };
 }
 
 for (const kind of ["difference", "snapshot"]) {
@@ -64,10 +65,10 @@ for (const kind of ["difference", "snapshot"]) {
   });
 
   test(`large ${kind}: a kill overtakes it, and is not undone by it`, async (t) => {
-    const { replica, changes, take, apply, value } = serving(t);
+    const { replica, changes, take, apply, value, overtake } = serving(t);
     const waiting = [take(change([largeSegment("new"), record({ ...flag("switch"), name: "edited" })]))];
     waiting.push(take(difference(6n, 7n, [killed("switch")])));
-    replica.overtake();
+    overtake();
     await until(() => changes.length);
     assert.deepEqual([value("member"), replica.copy.revision, replica.position.revision, changes], [false, 5, 5, ["switch"]]);
     for (const steps of waiting) {
@@ -101,9 +102,9 @@ test("large difference: nothing overtakes that is part of another change or hist
     [[reset, snapshot(6n, []), difference(6n, 7n, [at(7n, killed("switch"))])], false],
   ];
   for (const [i, [frames, overtakes]] of cases.entries()) {
-    const { replica, take, value } = serving(t);
+    const { take, value, overtake } = serving(t);
     [difference(5n, 6n, [largeSegment("new")]), ...frames].forEach(take);
-    replica.overtake();
+    overtake();
     assert.deepEqual([value("switch"), value("a")], [!overtakes, "five"], `case ${i}`);
   }
 });
@@ -145,7 +146,7 @@ test("client: confirms a large change with its unreadable flags, and can close d
   const [fake, cacheFile] = [await startFake(t), join(scratch(), "flags")];
   const { client } = watch(t, { addr: fake.addr, cacheFile });
   const stream = await fake.accept();
-  stream.send(snapshot(5n, initial), { case: "progress", value: { epoch: "e", revision: 5n, acceptsReports: true } });
+  stream.send(snapshot(5n, initial), { case: "progress", value: { epoch: "e", revision: 5n } });
   await client.ready();
   stream.send(difference(5n, 6n, [...manyConfigs("six"), unreadable("a")]), { case: "confirm", value: { revision: 6n } });
   await until(() => fake.reports.some(({ status }) => status?.revision === 6n));

@@ -19,7 +19,7 @@ import { difference, record, snapshot, startFake, type Frame } from "./fake.js";
 import { flag, until, watch, type Scope } from "./helpers.js";
 
 const ann = { targetingKey: "ann" };
-const accepting: Frame = { case: "progress", value: { epoch: "e", revision: 1n, acceptsReports: true } };
+const accepting: Frame = { case: "progress", value: { epoch: "e", revision: 1n } };
 
 function rollout(label = "rollout/f+requests") {
   const split = { missing: "off", weights: [{ variant: "on", weight: 100_000 }] };

@@ -5,7 +5,7 @@ import { join } from "node:path";
 import { test } from "node:test";
 import { setImmediate as nextTurn } from "node:timers/promises";
 import { RecordKind } from "../src/api/hoist/v1/sync_pb.js";
-import { backoff } from "../src/backoff.js";
+import { backoff, resumeBackoff } from "../src/backoff.js";
 import { Client, type Options } from "../src/index.js";
 import { envelope } from "../src/server.js";
 import { config, difference, encode, goAway, progress, record, snapshot, startFake, type Frame } from "./fake.js";
@@ -209,6 +209,11 @@ test("backoff: doubles up to 5 s in the first minute of an outage, and then up t
   const pausesAfter = (outageMs: number) => [0, 1, 2, 6, 5000].map((failures) => backoff(failures, outageMs));
   assert.deepEqual(pausesAfter(59_000), [250, 500, 1000, 2500, 2500]);
   assert.deepEqual(pausesAfter(60_000), [250, 500, 1000, 15_000, 15_000]);
+});
+
+test("resumeBackoff: a round of all addresses takes at most 5 s", (t) => {
+  t.mock.method(Math, "random", () => 1);
+  assert.deepEqual([resumeBackoff(0, 4), resumeBackoff(5000, 4), resumeBackoff(5000, 1)], [500, 1250, 5000]);
 });
 
 test("reports: survive an outage, contain only IDs, and are sent once", async (t) => {

@@ -13,7 +13,7 @@ import { flag, until, watch, type Scope } from "./helpers.js";
 const pro = flag("f", { attribute: "plan", operator: "in", values: ["pro"] });
 const accepting = (revision: bigint, acceptsContexts = false): Frame => ({
   case: "progress",
-  value: { epoch: "e", revision, acceptsReports: true, acceptsContexts },
+  value: { epoch: "e", revision, acceptsContexts },
 });
 const confirm = (revision: bigint): Frame => ({ case: "confirm", value: { revision } });
 

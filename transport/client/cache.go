@@ -135,7 +135,8 @@ func (r *Replica) runCacheSaver(ctx context.Context, saved cacheState) {
 	var watching sync.WaitGroup
 	defer watching.Wait()
 	restored := saved.snapshot
-	watching.Go(func() { r.signalKills(ctx, restored, killed) })
+	watching.Add(1)
+	go func() { defer watching.Done(); r.signalKills(ctx, restored, killed) }()
 	for synced := r.start.synced.c; ; {
 		first, stopping := false, false
 		select {

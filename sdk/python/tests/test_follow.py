@@ -149,9 +149,42 @@ def test_stream_go_away_is_not_an_error(scripted: Scripted, connect: Connect) ->
 
 
 def test_backoff_is_jittered_and_bounded() -> None:
-    for failures, outage, limit in [(0, 0, 0.5), (3, 0, 4), (100_000, 59, 5), (100_000, 60, 30)]:
-        pauses = [backoff(failures, outage) for _ in range(200)]
-        assert 0 <= min(pauses) < limit / 2 < max(pauses) <= limit
+    for failures, limit, longest in [(0, 5, 0.5), (3, 5, 4), (100_000, 5, 5), (100_000, 30, 30)]:
+        pauses = [backoff(failures, limit) for _ in range(200)]
+        assert 0 <= min(pauses) < longest / 2 < max(pauses) <= longest
+
+
+@pytest.mark.parametrize(
+    ("has_flags", "response", "early_outage", "limit"),
+    [
+        (True, b"HTTP/1.0 503 -\r\n\r\n", 0, 2.5),
+        (True, b"HTTP/1.0 503 -\r\n\r\n", 3600, 2.5),
+        (True, b"HTTP/1.0 401 -\r\n\r\n", 0, 30),
+        (True, HEAD + envelope({}), 0, 30),
+        (False, b"HTTP/1.0 503 -\r\n\r\n", 0, 30),
+        (False, b"HTTP/1.0 503 -\r\n\r\n", 3600, 5),
+    ],
+    ids=["unreachable", "unreachable early", "rejected", "after a frame", "no flags", "no flags early"],
+)
+def test_backoff_limit_stays_low_for_unreachable_client_with_flags(
+    scripted: Scripted, connect: Connect, monkeypatch: pytest.MonkeyPatch, has_flags: bool, response: bytes, early_outage: int, limit: float
+) -> None:
+    limits: list[float] = []
+
+    def record_limit(_: int, limit: float) -> float:
+        limits.append(limit)
+        return 0
+
+    monkeypatch.setattr("hoistflags._follower.backoff", record_limit)
+    monkeypatch.setattr("hoistflags._follower.EARLY_OUTAGE", early_outage)
+    monkeypatch.setattr("hoistflags._search.Search.may_hedge", lambda _: False)
+    connect([f"{scripted.addr}/a", f"{scripted.addr}/b"])
+    if has_flags:
+        scripted.accept().send(HEAD, snapshot(1)).end()
+    for _ in range(3):
+        scripted.accept().send(response).end()
+    scripted.accept()
+    assert limits[-1] == limit
 
 
 def test_listeners_are_isolated_and_close_ends_all_threads(scripted: Scripted, connect: Connect) -> None:

@@ -78,7 +78,7 @@ def is_member(flags: Client) -> bool:
 def begin(scripted: Scripted, flags: Client, *records: object) -> Call:
     """Serve revision 1 with the records, a switch, and an empty segment."""
     first = snapshot(1, record("switch", True), record("member", True, rules=IN_SEGMENT), segment("", 0), *records)
-    stream = scripted.accept().send(HEAD, first, envelope({"progress": {"epoch": "e", "revision": "1", "acceptsReports": True}}))
+    stream = scripted.accept().send(HEAD, first)
     flags.wait_ready(PATIENCE)
     until(lambda: flags._session and flags._session.has_mark)
     return stream

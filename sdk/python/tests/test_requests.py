@@ -31,7 +31,7 @@ VARIANTS = [{"key": "on", "value": True}, {"key": "off", "value": False}]
 def rollout_frames(label: str) -> bytes:
     flag = record("f", True, variants=VARIANTS, default={"label": label, "split": SPLIT})
     position = {"epoch": "e", "revision": "1"}
-    frames = [{"snapshot": {**position, "last": True, "records": [flag]}}, {"progress": {**position, "acceptsReports": True}}]
+    frames = [{"snapshot": {**position, "last": True, "records": [flag]}}, {"progress": position}]
     return HEAD + b"".join(map(envelope, frames))
 
 

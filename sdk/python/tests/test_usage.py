@@ -22,7 +22,7 @@ from hoistflags._version import VERSION
 
 
 def accepting(revision: int, contexts: bool = False) -> bytes:
-    return envelope({"progress": {"epoch": "e", "revision": str(revision), "acceptsReports": True, "acceptsContexts": contexts}})
+    return envelope({"progress": {"epoch": "e", "revision": str(revision), "acceptsContexts": contexts}})
 
 
 def confirm(revision: int) -> bytes:

@@ -42,7 +42,7 @@ from ._wsgi import WSGIApp, WSGIRequest
 if TYPE_CHECKING:
     from typing_extensions import Self
 
-_LEAST_STALE_AFTER = 5  # servers send a progress mark every second; a lower limit would mark healthy data as stale
+_LEAST_STALE_AFTER = 5  # servers then send a progress mark every second; a lower limit would mark healthy data as stale
 _CLOSE_WAIT = 5
 _CLOSER = "hoist-closer"  # the name of the threads that wait for the end of a worker
 
@@ -69,7 +69,8 @@ class _Threads:
 
     def __init__(self, live: Live, source: _Source, session: Session | None) -> None:
         self._publisher = Publisher(live)
-        self.follower = Follower(live, self._publisher, source.servers, session)
+        # uWSGI's master must wait for its threads, and an attempt for a second stream could keep it connecting for seconds.
+        self.follower = Follower(live, self._publisher, source.servers, session, seeks_second=not _uwsgi.forks_without_hooks())
         self.reporter = Reporter(
             live, self.follower, Usage(session, source.sample_contexts) if session else None, source.exposure_attributes, source.units
         )

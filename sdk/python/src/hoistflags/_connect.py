@@ -6,6 +6,7 @@ import os
 import socket
 import ssl
 import struct
+import threading
 import urllib.request
 from collections.abc import Callable, Generator
 from contextlib import closing, suppress
@@ -19,6 +20,7 @@ from ._json import Fields, get, parse
 _ENVELOPE = struct.Struct(">BI")  # flags, length
 _END_OF_STREAM = 2
 _MAX_MESSAGE = 64 << 20  # servers keep frames below about 1 MiB
+_REJECTIONS = {"unimplemented", "internal", "permission_denied", "invalid_argument", "unauthenticated", "not_found"}
 _UNKNOWN_AUTHORITY = range(18, 22)  # OpenSSL verification codes for a self-signed certificate or an unknown issuer
 
 
@@ -32,6 +34,11 @@ class ServerError(Exception):
 
 FAILURES = (OSError, HTTPException, ServerError, ValueError)
 """The exceptions that a call can raise."""
+
+
+def rejection_of(error: Exception) -> str:
+    """Return the code of an error that a retry will not cure, and the empty string for an outage."""
+    return error.code if isinstance(error, ServerError) and error.code in _REJECTIONS else ""
 
 
 def describe(error: object) -> str:
@@ -112,6 +119,8 @@ class Stream:
         body = json.dumps(request).encode()
         self._connection = server.post(procedure, self._CONTENT_TYPE, _ENVELOPE.pack(0, len(body)) + body, timeout)
         self._socket: socket.socket = self._connection.sock
+        # The descriptor must stay open during interrupt, which could otherwise shut down another socket that reuses its number.
+        self._keep_open, self._closing = self._socket.makefile("rb", buffering=0), threading.RLock()
 
     def messages(self, silence: Callable[[], float]) -> Generator[Fields, None, None]:
         """Yield messages until the stream ends. After the response begins, `silence()` seconds without data raise TimeoutError."""
@@ -131,12 +140,14 @@ class Stream:
 
     def close(self) -> None:
         """Close the connection. Only the reading thread may call it."""
-        self._connection.close()
+        with self._closing:
+            self._connection.close()
+            self._keep_open.close()
 
     def interrupt(self) -> None:
         """Wake the reading thread by shutting the connection down."""
         # Use a duplicate of the raw socket, because the reader is using the TLS state. An error means that the stream has already ended.
-        with suppress(OSError), socket.fromfd(self._socket.fileno(), self._socket.family, socket.SOCK_STREAM) as plain:
+        with self._closing, suppress(OSError), socket.fromfd(self._socket.fileno(), self._socket.family, socket.SOCK_STREAM) as plain:
             plain.shutdown(socket.SHUT_RDWR)
 
     def disown(self) -> None:

@@ -27,10 +27,14 @@ class Dialer:
 
     def connect(self, target: tuple[str, int], timeout: float, _source: object = None) -> socket.socket:
         """Return a connected socket, like socket.create_connection."""
+        process = os.getpid()
         records = socket.getaddrinfo(*target, type=socket.SOCK_STREAM)
         found: list[_Address] = [(family, address) for family, _, _, _, address in records]
         # The process ID spreads forked workers, which inherit the turn, over the servers.
-        connection = _race(_rotate(found, next(self._turns) + os.getpid()), time.monotonic() + timeout)
+        connection = _race(_rotate(found, next(self._turns) + process), time.monotonic() + timeout)
+        if os.getpid() != process:  # with gevent, the child of a fork continues here, and would repeat the parent's request
+            connection.close()
+            raise ConnectionError("the connection belongs to the parent process")
         connection.settimeout(timeout)
         return connection
 

@@ -10,7 +10,7 @@ from typing import Literal, NamedTuple
 
 from ._attributes import keep_declared, read_attributes
 from ._background import Stop, chance
-from ._connect import FAILURES, ServerError, describe
+from ._connect import FAILURES, describe, rejection_of
 from ._evaluator import EXPERIMENT, TARGETING_KEY, Context, Flag, Result, Selector, Snapshot, key_text, utf8
 from ._follower import Follower
 from ._json import Fields, each, get
@@ -27,7 +27,6 @@ _MAX_EVENTS = 20_000  # events buffered while no server responds
 _MAX_SHOWN = 100_000  # exposures remembered for deduplication, so that a user is not reported at every evaluation
 _SHOWN_AGAIN = 600.0  # report an exposure again after this time, because the first report may have been lost
 _USE_EVERY = 24.0  # servers consider a client gone after 60 s, so one report may be lost
-_FINAL = {"unimplemented", "internal", "permission_denied", "invalid_argument", "unauthenticated", "not_found"}  # never retried
 
 
 class _Pending(NamedTuple):
@@ -146,7 +145,7 @@ class Reporter:
                     message = f"the server reported a problem with experiment events: {describe(detail)}"
                     self._live.warn(f"events {result.get('result')}", message)
         except FAILURES as error:
-            if isinstance(error, ServerError) and error.code in _FINAL:
+            if rejection_of(error):
                 self._live.warn("events", f"events of experiments were rejected: {describe(error)}")
             else:
                 log.debug("cannot send experiment events: %s", describe(error))

@@ -35,9 +35,13 @@ class Search(ABC):
     def pause(self) -> float:
         """Return the backoff before the next attempt."""
 
-    @abstractmethod
+    def until_check(self) -> float:
+        """Return the seconds after which is_over may change without a wake."""
+        return math.inf
+
     def is_moving(self) -> bool:
         """Return whether the client has started, and has several addresses."""
+        return False
 
     def is_hurried(self) -> bool:
         """Return whether to skip the current backoff."""
@@ -96,7 +100,7 @@ class Search(ABC):
                     hedge = now + self._hedge_delay(newest)
                     self._start(newest)
             else:
-                self._wake.wait(min(due - now, hedge - now, threading.TIMEOUT_MAX))
+                self._wake.wait(min(due - now, hedge - now, self.until_check(), threading.TIMEOUT_MAX))
 
     def _hedge_delay(self, attempt: Subscription) -> float:
         if attempt.poll:

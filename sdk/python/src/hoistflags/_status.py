@@ -88,7 +88,7 @@ class Session:
 
 
 class Confirmer:
-    """Sends the status reports of one stream from its own thread, so that a server that hangs does not delay those of the next stream."""
+    """Sends the status reports of one first stream from its own thread, so that a server that hangs does not delay those of the next."""
 
     def __init__(self, live: Live, session: Session, stream: Subscription) -> None:
         self._live, self._session, self._server = live, session, stream.server
@@ -100,7 +100,7 @@ class Confirmer:
         self._thread: threading.Thread | None = None
 
     def observe(self, frame: Fields, served: bool, revision: int) -> None:
-        """Handle a frame after the follower has. served is whether its result was published, and revision is served now."""
+        """Handle a frame of the first stream. served is whether its result was published, and revision is served now."""
         due = served and self._reported < self._wanted and revision != self._reported
         if "progress" in frame and served and not self._marked:
             self._marked = self._session.had_stream = True
@@ -114,6 +114,10 @@ class Confirmer:
             self._reported = revision
             self._due.set()
             self._thread = self._thread or spawn("status", self._run)
+
+    def observe_second(self, revision: int) -> None:
+        """Handle a revision that the second stream has published. The first stream's server may be waiting for it."""
+        self.observe({}, True, revision)
 
     def report_now(self) -> None:
         """Send the status again. Before the stream's first mark, this has no effect."""

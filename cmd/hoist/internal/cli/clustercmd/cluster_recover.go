@@ -262,6 +262,6 @@ func showUncertainEntries(a *command.App, i *cluster.Inspection, stopBefore uint
 // showMissedWrites explains the loss of the writes that only other servers have.
 func showMissedWrites(a *command.App, i *cluster.Inspection) {
 	a.Print("Writes that the other servers acknowledged after %s without this server are lost.\n", i.Current.UTC().Format(time.RFC3339))
-	a.Print("That includes kills, disables and token revocations, which you must repeat. --kill ENV/KEY makes a kill part of the recovery.\n")
+	a.Print("That includes kills, disables and token revocations, which you must repeat. --kill ENV/KEY adds a kill to the recovery.\n")
 	a.Print("Wipe or fence the other servers first: a majority that returns with its data forms a second cluster, which accepts writes.\n")
 }

@@ -32,8 +32,10 @@ type assembly struct {
 // catchUp continues from the served state, which the other stream may have advanced, so that a change is compiled only once. It keeps a
 // snapshot that is not served yet, because that may have to replace the served state, such as a cache file of another token.
 func (a *assembly) catchUp(served *statusVersion) {
-	continuesServed := a.epoch == served.Epoch && !a.unverified && !a.hasOwnSnapshot && a.snapshot.HasOwners() == served.snapshot.HasOwners()
-	if continuesServed && a.revision <= served.Revision {
+	if a.unverified || a.hasOwnSnapshot || a.snapshot.HasOwners() != served.snapshot.HasOwners() {
+		return
+	}
+	if a.epoch == served.Epoch && a.revision <= served.Revision {
 		a.snapshot, a.revision, a.unread = served.snapshot, served.Revision, served.unreadable
 	}
 }

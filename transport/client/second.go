@@ -21,44 +21,44 @@ type seeker struct {
 }
 
 // recordLoss plans the replacement of a stream that has ended or is late.
-func (k *seeker) recordLoss(s *subscription) {
-	k.cancel()
-	k.node = s.node
-	if s.done.isOpen() && s.goAway != nil {
-		k.dueAt = time.Now().Add(randomDelay(s.goAway.GetSecondWithinMs()))
+func (s *seeker) recordLoss(lost *subscription) {
+	s.cancel()
+	s.node = lost.node
+	if lost.done.isOpen() && lost.goAway != nil {
+		s.dueAt = time.Now().Add(randomDelay(lost.goAway.GetSecondWithinMs()))
 	}
 }
 
 // cancel ends the running or planned attempt.
-func (k *seeker) cancel() {
-	if k.attempt != nil {
-		k.attempt.cancel(nil)
-		<-k.decided.c
-		k.attempt.close()
+func (s *seeker) cancel() {
+	if s.attempt != nil {
+		s.attempt.cancel(nil)
+		<-s.decided.c
+		s.attempt.close()
 	}
-	k.attempt, k.dueAt = nil, time.Time{}
+	s.attempt, s.dueAt = nil, time.Time{}
 }
 
-func (k *seeker) untilDue() time.Duration {
-	if k.dueAt.IsZero() {
+func (s *seeker) untilDue() time.Duration {
+	if s.dueAt.IsZero() {
 		return never
 	}
-	return time.Until(k.dueAt)
+	return time.Until(s.dueAt)
 }
 
 // seekSecond plans, starts or decides an attempt while the first stream is timely. It reports whether an attempt was decided.
 func (p *pair) seekSecond(ctx context.Context, lacksSecond bool) bool {
-	k := &p.seeker
+	s := &p.seeker
 	switch {
 	case !lacksSecond || !p.canHaveSecond():
-		k.cancel()
-	case k.attempt == nil && k.dueAt.IsZero():
-		k.dueAt = time.Now().Add(p.pauseBeforeAttempt())
-	case k.attempt == nil && k.untilDue() <= 0:
+		s.cancel()
+	case s.attempt == nil && s.dueAt.IsZero():
+		s.dueAt = time.Now().Add(p.pauseBeforeAttempt())
+	case s.attempt == nil && s.untilDue() <= 0:
 		p.startAttempt(ctx)
-	case k.attempt != nil && k.decided.isOpen():
-		attempt := k.attempt
-		k.attempt = nil
+	case s.attempt != nil && s.decided.isOpen():
+		attempt := s.attempt
+		s.attempt = nil
 		p.decide(attempt)
 		return true
 	}
@@ -82,17 +82,18 @@ func (p *pair) pauseBeforeAttempt() time.Duration {
 }
 
 func (p *pair) startAttempt(ctx context.Context) {
-	r, k := p.replica, &p.seeker
-	if k.node = (k.node + 1) % len(r.nodes); k.node == p.first.node {
-		k.node = (k.node + 1) % len(r.nodes)
+	r, s := p.replica, &p.seeker
+	s.node = (s.node + 1) % len(r.nodes)
+	if s.node == p.first.node {
+		s.node = (s.node + 1) % len(r.nodes)
 	}
-	attempt, decided := r.newSubscription(ctx, k.node, false, firstFrameTimeout), newLatch()
-	if k.misses < maxMisses {
+	attempt, decided := r.newSubscription(ctx, s.node, false, firstFrameTimeout), newLatch()
+	if s.misses < maxMisses {
 		attempt.request.Second = true
 	} else {
 		attempt.request.RareMarks = false
 	}
-	k.attempt, k.decided, k.dueAt, r.hasSoughtSecond = attempt, decided, time.Time{}, true
+	s.attempt, s.decided, s.dueAt, r.hasSoughtSecond = attempt, decided, time.Time{}, true
 	go func() {
 		for frame, ok := attempt.prefetch(); ok && frame.GetProgress() == nil; {
 			frame, ok = attempt.prefetch()
@@ -104,26 +105,26 @@ func (p *pair) startAttempt(ctx context.Context) {
 
 // decide serves or closes an attempt that has read its first mark or has ended.
 func (p *pair) decide(attempt *subscription) {
-	k, mark, first := &p.seeker, attempt.lateness.mark(), p.first.lateness.mark()
+	s, mark, first := &p.seeker, attempt.lateness.mark(), p.first.lateness.mark()
 	hasReset := slices.ContainsFunc(attempt.unread, func(a arrival) bool { return a.frame.GetReset_() != nil })
 	if mark == nil || isOld(mark) || hasReset || mark.GetEpoch() != first.GetEpoch() || mark.GetOwners() != first.GetOwners() {
 		p.replica.logger.Debug("cannot open a second stream",
 			slog.String("upstream", p.replica.nodes[attempt.node].address), slog.Any("error", attempt.err))
-		k.failures++
+		s.failures++
 		attempt.close()
 		return
 	}
-	k.failures = 0
+	s.failures = 0
 	switch {
 	case !attempt.request.GetSecond(): // the replica gives up, and this stream has the frequent marks that a single one needs
 		p.replaceAll(attempt)
-		k.misses = maxMisses
+		s.misses = maxMisses
 	case mark.GetUpstream() == 0 || mark.GetUpstream() == first.GetUpstream():
-		k.misses++
+		s.misses++
 		attempt.close()
 	default:
 		p.second.stop(nil)
-		p.second, k.misses = attempt, 0
+		p.second, s.misses = attempt, 0
 		p.startServing(attempt)
 	}
 }

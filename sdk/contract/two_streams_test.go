@@ -89,7 +89,11 @@ func (s *scenario) startWithTwoStreams(options object) (c *client, first, second
 	options["addr"], options["staleAfterMs"] = members[0].url()+","+members[1].url(), hourMs
 	c = s.startReadyClient(options)
 	c.waitForEvent("READY")
-	waitFor(s, "an attempt for a second stream", func() bool { return len(members[0].secondRequests())+len(members[1].secondRequests()) > 0 })
+	waitFor(
+		s,
+		"an attempt for a second stream",
+		func() bool { return len(members[0].secondRequests())+len(members[1].secondRequests()) > 0 },
+	)
 	if len(members[0].secondRequests()) > 0 {
 		slices.Reverse(members)
 	}
@@ -301,7 +305,9 @@ func TestTwoStreams_KeepPaceOfServer(t *testing.T) {
 			if sent.Swap(true) {
 				return []*frame{f}
 			}
-			return []*frame{{Frame: &hoistv1.FollowResponse_GoAway{GoAway: &hoistv1.GoAway{RetryWithinMs: 500 * hourMs, SecondWithinMs: 1}}}}
+			return []*frame{
+				{Frame: &hoistv1.FollowResponse_GoAway{GoAway: &hoistv1.GoAway{RetryWithinMs: 500 * hourMs, SecondWithinMs: 1}}},
+			}
 		}})
 		second.waitForStreamRequestAtIndex(requests) // a go-away has its own pace
 		second.waitForSecondStream()

@@ -112,7 +112,12 @@ func TestCIExamples_ReviewsCannotWrite_Long(t *testing.T) {
 			require.Contains(t, s.runEvent(invalid, failure.ExitFailed).log, "typo")
 
 			// A review can edit the pipeline itself.
-			s.pipeline = strings.Replace(s.pipeline, `hoist validate "flags/$env" --allow-external`, `hoist flag kill checkout -e "$env"`, 1)
+			s.pipeline = strings.Replace(
+				s.pipeline,
+				`hoist validate "flags/$env" --allow-external`,
+				`hoist flag kill checkout -e "$env"`,
+				1,
+			)
 			s.runEvent(review, map[string]int{"github": failure.ExitFailed, "gitlab": failure.ExitDenied}[platform])
 			review.fork = false
 			require.Contains(t, s.runEvent(review, failure.ExitDenied).log, "viewer")

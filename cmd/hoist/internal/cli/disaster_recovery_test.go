@@ -97,7 +97,11 @@ func TestClusterRecover_FromOneOfThreeServers_Long(t *testing.T) {
 	require.Contains(t, mustRun(t, "flag", "get", "kept", "--addr", survivor.HTTP), "killed")
 	mustRun(t, "flag", "create", "after", "--addr", survivor.HTTP)
 	require.Contains(t, mustRun(t, "cluster", "status", "--addr", survivor.HTTP), "only one server")
-	require.Regexp(t, `(?s)cluster.freeze.*killed in a recovery.*cluster.recover .*writes after 20`, mustRun(t, "audit", "list", "--addr", survivor.HTTP))
+	require.Regexp(
+		t,
+		`(?s)cluster.freeze.*killed in a recovery.*cluster.recover .*writes after 20`,
+		mustRun(t, "audit", "list", "--addr", survivor.HTTP),
+	)
 	require.Regexp(t, `(?s)are in the data directory.*restored or recovered at`, mustRun(t, "doctor", "--addr", survivor.HTTP))
 }
 

@@ -1,6 +1,7 @@
 package peer
 
 import (
+	"errors"
 	"fmt"
 	"net"
 	"strings"
@@ -9,6 +10,9 @@ import (
 	"github.com/hashicorp/go-hclog"
 	"github.com/hashicorp/raft"
 )
+
+// maxPool is the number of idle connections that Raft keeps to each server.
+const maxPool = 3
 
 // ServerAddr returns a server's current address for Raft as id@host:port. The handshake needs the ID to verify the peer.
 func (p *Port) ServerAddr(id raft.ServerID) (raft.ServerAddress, error) {
@@ -24,7 +28,7 @@ func (p *Port) ServerAddr(id raft.ServerID) (raft.ServerAddress, error) {
 func (p *Port) RaftTransport(logger hclog.Logger) RaftTransport {
 	return pooledTransport{raft.NewNetworkTransportWithConfig(&raft.NetworkTransportConfig{
 		ServerAddressProvider: p, Stream: raftStream{p}, Logger: logger,
-		MaxPool: 3, MaxRPCsInFlight: 1, Timeout: 10 * time.Second, MsgpackUseNewTimeFormat: true,
+		MaxPool: maxPool, MaxRPCsInFlight: 1, Timeout: 10 * time.Second, MsgpackUseNewTimeFormat: true,
 	})}
 }
 
@@ -64,11 +68,36 @@ type peerAddr string
 func (peerAddr) Network() string  { return "tcp" }
 func (a peerAddr) String() string { return string(a) }
 
-// pooledTransport extends the Close method of Raft's transport, which leaves idle connections open.
+// pooledTransport deals with the idle connections of Raft's transport, which neither checks them nor closes them.
 type pooledTransport struct{ *raft.NetworkTransport }
 
 func (p pooledTransport) Close() error {
 	err := p.NetworkTransport.Close()
 	p.CloseStreams()
+	return err
+}
+
+func (p pooledTransport) RequestVote(
+	id raft.ServerID, target raft.ServerAddress, req *raft.RequestVoteRequest, resp *raft.RequestVoteResponse,
+) error {
+	return retryVote(func() error { return p.NetworkTransport.RequestVote(id, target, req, resp) })
+}
+
+func (p pooledTransport) RequestPreVote(
+	id raft.ServerID, target raft.ServerAddress, req *raft.RequestPreVoteRequest, resp *raft.RequestPreVoteResponse,
+) error {
+	return retryVote(func() error { return p.NetworkTransport.RequestPreVote(id, target, req, resp) })
+}
+
+// retryVote repeats a request until it has had a new connection. Followers do not talk to each other, so their idle connections can lead
+// to a process that has since restarted. Raft sends a vote request only once, and the election would wait for its timeout. A repeated
+// request is harmless, because a server votes once in a term.
+func retryVote(request func() error) (err error) {
+	for range maxPool + 1 {
+		err = request()
+		if timeout, ok := errors.AsType[net.Error](err); err == nil || ok && timeout.Timeout() {
+			break
+		}
+	}
 	return err
 }

@@ -90,6 +90,9 @@ func From(err error) *Error {
 	}
 	if partial, ok := errors.AsType[*PartialResponse](err); ok {
 		f = From(partial.Rejection)
+		if partial.isQuorumLost() {
+			f.Message = "no quorum: " + f.Message
+		}
 		f.Message += "; " + partial.silence()
 		return f
 	}
@@ -152,7 +155,10 @@ var advice = map[string]struct {
 	code int
 	try  string
 }{
-	"NO_QUORUM":          {ExitUnavailable, "hoist doctor, which says how to recover; evaluations keep working meanwhile"},
+	"NO_QUORUM": {
+		ExitUnavailable,
+		"hoist doctor, which says how to recover; until then, users keep getting the flags as they were",
+	},
 	"NOT_LEADER":         {ExitUnavailable, "hoist cluster status; evaluations keep working meanwhile"},
 	"READ_ONLY_DISK":     {ExitUnavailable, "free space on the leader's disk (hoist cluster status shows all disks); no restart is needed"},
 	"NOT_READY":          {ExitUnavailable, ""},

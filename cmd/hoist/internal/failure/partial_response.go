@@ -20,6 +20,10 @@ func (p *PartialResponse) Error() string { return p.Rejection.Error() + "; " + p
 
 func (p *PartialResponse) Unwrap() error { return p.Rejection }
 
+func (p *PartialResponse) isQuorumLost() bool {
+	return client.Info(p.Rejection).GetCode() == string(model.KindNoQuorum)
+}
+
 func (p *PartialResponse) silence() string {
 	if len(p.Silent) == 0 {
 		return "another request got no response"
@@ -32,7 +36,7 @@ func (p *PartialResponse) silence() string {
 func (p *PartialResponse) OfSentWrite(cause error) error {
 	code := client.Info(p.Rejection).GetCode()
 	response, try := fmt.Sprintf("%s responded with %s", p.Addr, code), checkOutcome
-	if code == string(model.KindNoQuorum) {
+	if p.isQuorumLost() {
 		response, try = fmt.Sprintf("no quorum: %s sees no leader", p.Addr), advice[code].try
 	}
 	return &Error{Code: ExitUnavailable, Message: response + "; " + p.silence(), Try: try, Cause: cause}

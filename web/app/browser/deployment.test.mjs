@@ -116,6 +116,9 @@ test("upgrade: the UI reports an older cluster version and can still kill", asyn
     .first()
     .waitFor();
   assert.match(runCli("flag", "get", "new-checkout", "--token", token, "-o", "json"), /"killed": *true/);
+  if (!runCli("cluster", "status", "--token", token).includes("you can downgrade")) {
+    return t.skip("old data is raised to the newest cluster version at once, until a newer one is in development");
+  }
   await page.locator("nav.nav").getByRole("link", { name: "Settings" }).click();
   await page.getByRole("link", { name: "Servers", exact: true }).click();
   await page.getByText(/An upgrade is in progress: .*cluster version/).waitFor();

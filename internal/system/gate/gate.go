@@ -34,7 +34,8 @@ type listener struct {
 	isBusy func() bool
 }
 
-// Accept implements net.Listener. It never delays or drops a request that is known not to be from a subscriber, because that may be a kill.
+// Accept implements net.Listener. It neither pauses for nor drops a request that is known not to be from a subscriber, because that may be
+// a kill. Such a request still waits in the backlog for the connections before it.
 func (l listener) Accept() (net.Conn, error) {
 	for {
 		conn, err := l.Listener.Accept()

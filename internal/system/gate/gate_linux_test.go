@@ -1,11 +1,19 @@
 package gate
 
 import (
+	"crypto/tls"
 	"io"
 	"net"
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/require"
+)
+
+const (
+	killRequest   = "POST /hoist.v1.FlagService/Kill HTTP/1.1\r\n"
+	subscription  = "POST /hoist.v1.SyncService/Follow HTTP/1.1\r\n"
+	reportRequest = "POST /hoist.v1.SyncService/ReportUse HTTP/1.1\r\n"
 )
 
 // backlog is a listener whose connections have all arrived, with all their bytes.
@@ -23,8 +31,8 @@ func (b *backlog) Accept() (net.Conn, error) {
 	return conn, nil
 }
 
-// arrive returns a backlog with one connection, whose client has sent the request and may have left.
-func arrive(t *testing.T, request string, leaves bool) *backlog {
+// arrive returns the server's side of a connection whose client has sent the request and may have left.
+func arrive(t *testing.T, request string, leaves bool) net.Conn {
 	socket, err := net.Listen("tcp", "127.0.0.1:0")
 	require.NoError(t, err)
 	defer socket.Close()
@@ -38,45 +46,53 @@ func arrive(t *testing.T, request string, leaves bool) *backlog {
 	require.NoError(t, err)
 	if leaves {
 		require.NoError(t, client.Close())
+		require.Eventually(t, func() bool { return hasLeft(conn) }, time.Minute, time.Millisecond)
 	}
-	for start, hasLeft := peek(conn); hasLeft != leaves || len(start) == 0 && request != ""; {
-		start, hasLeft = peek(conn)
-	}
-	return &backlog{conns: []net.Conn{conn}}
+	return conn
 }
 
-func TestListener_DelaysOnlySubscribers(t *testing.T) {
-	const (
-		kill   = "POST /hoist.v1.FlagService/Kill HTTP/1.1\r\n"
-		follow = "POST /hoist.v1.SyncService/Follow HTTP/1.1\r\n"
-		report = "POST /hoist.v1.SyncService/ReportUse HTTP/1.1\r\n"
-		hello  = "\x16\x03\x01"
-	)
+// handshake returns the first message of a TLS client that offers some protocols.
+func handshake(t *testing.T, protocols ...string) string {
+	client, server := net.Pipe()
+	defer server.Close()
+	go tls.Client(client, &tls.Config{ServerName: "hoist.example", NextProtos: protocols}).Handshake()
+	message := make([]byte, 1<<14)
+	n, err := server.Read(message)
+	require.NoError(t, err)
+	return string(message[:n])
+}
+
+// subscriberHandshake has no random bytes, which could look like a protocol.
+const subscriberHandshake = "\x16\x03\x01\x08http/1.1"
+
+func TestListener_DelaysOnlySubscribersAndHandshakes(t *testing.T) {
 	for name, c := range map[string]struct {
 		request            string
 		leaves, isIdle     bool
 		isDelayed, dropped bool
 	}{
-		"subscription":                {request: follow, isDelayed: true},
-		"subscription, idle server":   {request: follow, isIdle: true},
-		"report":                      {request: report, isDelayed: true},
-		"handshake":                   {request: hello, isDelayed: true},
-		"nothing has arrived":         {isDelayed: true},
-		"kill":                        {request: kill},
-		"abandoned kill":              {request: kill, leaves: true},
-		"abandoned report":            {request: report, leaves: true, isDelayed: true},
-		"abandoned subscription":      {request: follow, leaves: true, dropped: true},
-		"abandoned handshake":         {request: hello, leaves: true, dropped: true},
-		"abandoned without a request": {leaves: true, dropped: true},
+		"subscription":              {request: subscription, isDelayed: true},
+		"subscription, idle server": {request: subscription, isIdle: true},
+		"report":                    {request: reportRequest, isDelayed: true},
+		"handshake":                 {request: subscriberHandshake, isDelayed: true},
+		"handshake of a browser":    {request: handshake(t, "h2", "http/1.1"), isDelayed: true},
+		"nothing has arrived":       {isDelayed: true},
+		"kill":                      {request: killRequest},
+		"abandoned kill":            {request: killRequest, leaves: true},
+		"abandoned report":          {request: reportRequest, leaves: true, isDelayed: true},
+		"abandoned subscription":    {request: subscription, leaves: true, dropped: true},
+		"abandoned handshake":       {request: subscriberHandshake, leaves: true, dropped: true},
 	} {
 		t.Run(name, func(t *testing.T) {
 			lastPause.Store(nil)
-			conn, err := listener{arrive(t, c.request, c.leaves), func() bool { return !c.isIdle }}.Accept()
+			l := &listener{isBusy: func() bool { return !c.isIdle }, results: make(chan result, 1)}
+			l.admit(arrive(t, c.request, c.leaves))
 			require.Equal(t, c.isDelayed, lastPause.Load() != nil)
 			if c.dropped {
-				require.ErrorIs(t, err, net.ErrClosed)
+				require.Empty(t, l.results)
 				return
 			}
+			conn, err := l.Accept()
 			require.NoError(t, err, "a server that stays busy still accepts")
 			received := make([]byte, len(c.request))
 			_, err = io.ReadFull(conn, received)
@@ -84,4 +100,41 @@ func TestListener_DelaysOnlySubscribers(t *testing.T) {
 			require.Equal(t, c.request, string(received))
 		})
 	}
+}
+
+func TestListener_KillOvertakesSubscribers(t *testing.T) {
+	for name, request := range map[string]string{
+		"without TLS": killRequest,
+		"CLI":         handshake(t, "http/1.1", Protocol),
+		"browser":     handshake(t, "h2", "http/1.1"),
+	} {
+		t.Run(name, func(t *testing.T) {
+			first, second, kill := arrive(t, subscription, false), arrive(t, subscriberHandshake, false), arrive(t, request, false)
+			l := newListener(&backlog{conns: []net.Conn{first, second, kill}}, func() bool { return true })
+			defer l.stop()
+			accept := func() net.Conn {
+				conn, err := l.Accept()
+				require.NoError(t, err)
+				return conn
+			}
+			l.subscribers.Lock() // an earlier subscriber is pausing
+			go l.acceptAll()
+			require.Same(t, kill, accept())
+			l.subscribers.Unlock()
+			require.ElementsMatch(t, []net.Conn{first, second}, []net.Conn{accept(), accept()})
+		})
+	}
+}
+
+func TestListener_CloseEndsWaitingConnections(t *testing.T) {
+	socket, err := net.Listen("tcp", "127.0.0.1:0")
+	require.NoError(t, err)
+	l, conn := newListener(socket, func() bool { return true }), arrive(t, subscription, false)
+	require.NoError(t, l.Close())
+
+	l.admit(conn)
+	_, err = conn.Read(make([]byte, 1))
+	require.ErrorIs(t, err, net.ErrClosed)
+	_, err = l.Accept()
+	require.ErrorIs(t, err, net.ErrClosed)
 }

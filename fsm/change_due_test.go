@@ -17,13 +17,14 @@ func TestScheduledChange_WaitsForFreeze(t *testing.T) {
 		command fsm.Command
 		held    bool
 	}{
-		"environment":           {fsm.Freeze{}, disable, true},
-		"tenant":                {fsm.Freeze{Of: model.OfTenant}, disable, true},
-		"the flag":              {fsm.Freeze{Of: model.OfFlag, Flag: "a"}, disable, true},
-		"a dependent flag":      {fsm.Freeze{Of: model.OfFlag, Flag: "dependent"}, disable, true},
-		"another flag":          {fsm.Freeze{Of: model.OfFlag, Flag: "other"}, disable, false},
-		"a request that kills":  {fsm.Freeze{}, fsm.Kill{Scope: dev, Key: "a"}, false},
-		"a freeze that expires": {fsm.Freeze{For: 1000}, disable, false},
+		"environment":           {fsm.Freeze{DelaysEnds: true}, disable, true},
+		"tenant":                {fsm.Freeze{DelaysEnds: true, Of: model.OfTenant}, disable, true},
+		"the flag":              {fsm.Freeze{DelaysEnds: true, Of: model.OfFlag, Flag: "a"}, disable, true},
+		"a dependent flag":      {fsm.Freeze{DelaysEnds: true, Of: model.OfFlag, Flag: "dependent"}, disable, true},
+		"another flag":          {fsm.Freeze{DelaysEnds: true, Of: model.OfFlag, Flag: "other"}, disable, false},
+		"a request that kills":  {fsm.Freeze{DelaysEnds: true}, fsm.Kill{Scope: dev, Key: "a"}, false},
+		"a freeze that expires": {fsm.Freeze{DelaysEnds: true, For: 1000}, disable, false},
+		"an ordinary freeze":    {fsm.Freeze{}, disable, false},
 	} {
 		t.Run(name, func(t *testing.T) {
 			n := newNode(t)
@@ -57,7 +58,7 @@ func TestHoldingFreeze_HoldsOnlyScheduledEdits(t *testing.T) {
 	scheduled := n.createChangeInStatus(fsm.ChangeEdit, fsm.ChangeScheduled)
 	approved := n.createChangeInStatus(fsm.ChangeEdit, fsm.ChangeApproved)
 	promotion := n.createChangeInStatus(fsm.ChangePromotion, fsm.ChangeScheduled)
-	n.mustApply(fsm.Freeze{Scope: staging, Reason: "incident"})
+	n.mustApply(fsm.Freeze{Scope: staging, Reason: "restore", DelaysEnds: true})
 	assert.NotNil(t, n.envAt(staging).HoldingFreeze(n.changeRequest(staging, scheduled)))
 	assert.Nil(t, n.envAt(staging).HoldingFreeze(n.changeRequest(staging, approved)))
 	assert.Nil(t, n.envAt(staging).HoldingFreeze(n.changeRequest(staging, promotion)), "a promotion fails instead")

@@ -33,10 +33,18 @@ func (l *freezeList) FrozenFor(flag string) *model.Frozen {
 // Freezes returns all active freezes, sorted by end time, latest first. The slice is shared and must not be modified.
 func (l *freezeList) Freezes() []*model.Frozen { return l.freezes }
 
+// freezesOfEnds returns the freezes that also delay planned ends, and steps that only move users to the off variant.
+func (l *freezeList) freezesOfEnds() *freezeList {
+	return &freezeList{freezes: slices.DeleteFunc(slices.Clone(l.freezes), func(f *model.Frozen) bool { return f.PassesEnds })}
+}
+
 // freezeTable is the view of a state that stores freezes, with their hashes and audit events.
 type freezeTable struct{ *State }
 
 func (s *State) freezeTable() freezeTable { return freezeTable{s} }
+
+// passesEnds reports whether a new freeze can have [model.Frozen.PassesEnds].
+func (ft freezeTable) passesEnds() bool { return ft.version >= stateversion.EndsInFreezes }
 
 // freezesAt returns the freezes that count against a plan that starts at the time start, in unix ms. 0 means now.
 func (ft freezeTable) freezesAt(l *freezeList, start int64) *freezeList {
@@ -142,6 +150,7 @@ func (d freezeDraft) end(c Unfreeze) error {
 // newFreeze returns the freeze that a command describes.
 func (d freezeDraft) newFreeze(c Freeze) *model.Frozen {
 	f := &model.Frozen{Of: c.Of, Flag: c.Flag, Kind: c.Kind, Reason: c.Reason, By: d.proposal.Actor, Since: d.state.now}
+	f.PassesEnds = d.state.freezeTable().passesEnds() && !c.DelaysEnds
 	if c.For > 0 {
 		f.Until = d.state.now + int64(c.For)
 	}
@@ -265,7 +274,11 @@ func (s *State) auditEnvironment(e *Environment, p *Proposal, verb, changes, rea
 }
 
 func freezeLeaf(e *Environment, f *model.Frozen) hashSum {
-	return newLeaf(leafFreeze, e.tenant, e.key, f.Reason, string(f.Of), f.Flag, string(f.Kind)).numbers(uint64(f.Until)).actor(f.By).sum()
+	leaf := newLeaf(leafFreeze, e.tenant, e.key, f.Reason, string(f.Of), f.Flag, string(f.Kind)).numbers(uint64(f.Until)).actor(f.By)
+	if f.PassesEnds {
+		leaf = leaf.numbers(1)
+	}
+	return leaf.sum()
 }
 
 func (l *snapshotLoader) loadFreeze(r *recordReader) error {

@@ -115,7 +115,7 @@ func (s *State) requestObstacle(e *Environment, c *Change, now int64) string {
 
 // scheduleObstacle is requestObstacle for the next step of a schedule.
 func (e *Environment) scheduleObstacle(p timedPlan, now int64) string {
-	if f := e.FrozenFor(p.override.Flag); lastsUntil(f, p.due) {
+	if f := e.ScheduleTime(p.override, now).Freeze; lastsUntil(f, p.due) {
 		return freezeObstacle(f)
 	}
 	if p.due <= now { // it runs or is skipped now, and either has its own event

@@ -230,7 +230,8 @@ func TestSchedule_RepeatedOrUnrelatedCommandsChangeNothing(t *testing.T) {
 func TestNextSchedule_SkipsFrozenFlag(t *testing.T) {
 	n := newNode(t)
 	n.putFlags(flagServingOn("a", ""), flagServingOn("b", ""))
-	n.createSchedule(model.Schedule{Flag: "a", Action: model.ActionDisable, Start: instantAfterMinutes(10)})
+	n.mustApply(fsm.SetEnabled{Scope: dev, Key: "a"})
+	n.createSchedule(model.Schedule{Flag: "a", Action: model.ActionEnable, Start: instantAfterMinutes(10)})
 	n.createSchedule(model.Schedule{Flag: "b", Action: model.ActionDisable, Start: instantAfterMinutes(20)})
 	next, _ := n.devEnv().NextSchedule()
 	require.Equal(t, "a", next.Flag)

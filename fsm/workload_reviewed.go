@@ -39,7 +39,7 @@ func (d policyDraft) checkReviewedApply(c Command, commands []Command) error {
 		d.needsTeamApproval = false
 		return nil
 	}
-	if d.before.freezeOver(commands) != nil {
+	if d.before.freezeOver(&d.before.freezeList, commands) != nil {
 		return d.needsRequestError(c, textf("a freeze applies"))
 	}
 	d.mustKeepHolds = true

@@ -23,7 +23,7 @@ var invariants = []struct {
 	{"the effect covers every changed result", checkEffectCoversChanges, false},
 	{"a kill lasts until an operator ends it", checkKillsLast, false},
 	{"a rollout advances only on healthy metrics", checkRolloutEvidence, false},
-	{"no scheduled change passes a freeze", checkFreezes, false},
+	{"only planned ends and reductions pass a freeze", checkFreezes, false},
 	{"all work ends", checkWorkEnds, false},
 	{"an undo serves the earlier results", checkUndoResults, false},
 	{"a manual undo warns if it turns on what a kill turned off", checkUndoWarns, false},
@@ -194,6 +194,9 @@ func checkFreezes(tr *trace) error {
 		if !f.automatic || f.served == before.served || f.endedGuard() != nil || action.Action == model.RolloutActionRollback {
 			continue
 		}
+		if action.ID == "" && (f.isPlannedEnd(before) || before.served.onlyTurnsOff(f.served)) {
+			continue
+		}
 		for i, key := range flagKeys {
 			// The freeze of one flag does not hold changes of its dependencies.
 			written := !f.sameDefinitions(before.configuration, "flag/"+key) || !reflect.DeepEqual(f.overrides[key], before.overrides[key])
@@ -204,6 +207,28 @@ func checkFreezes(tr *trace) error {
 		}
 	}
 	return nil
+}
+
+// isPlannedEnd reports whether the entry has removed keys at their end date, or has ended the effect of a schedule at its end.
+func (f *frame) isPlannedEnd(before *frame) bool {
+	advance, isAdvance := f.command.(fsm.AdvanceSchedule)
+	_, isExpiry := f.command.(fsm.ExpireKeys)
+	return isExpiry || isAdvance && slices.ContainsFunc(before.overrides[advance.Flag], func(x model.Override) bool {
+		return x.Schedule != nil && x.Schedule.ID == advance.ID && x.Progress.On && x.Schedule.End != "" &&
+			x.Schedule.End <= model.Instant(f.state.Now())
+	})
+}
+
+// onlyTurnsOff reports whether no user gets another result than before, apart from off.
+func (s servedVariants) onlyTurnsOff(next servedVariants) bool {
+	for f := range flagKeys {
+		for u := range userKeys {
+			if s[f][u] != next[f][u] && isOn(next[f][u]) {
+				return false
+			}
+		}
+	}
+	return true
 }
 
 // checkWorkEnds also detects a controller that fills the log by repeating a rejected proposal.

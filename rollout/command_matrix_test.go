@@ -434,12 +434,12 @@ func commandMatrix() map[string]commandRow {
 			f.mustApply(fsm.PutFlag{Scope: env, Flag: flag})
 			f.now += 60_000
 			return fsm.ExpireKeys{Scope: env, Node: "flag/f"}
-		}, policy: appliesApprovedChange, frozen: frozen, audit: "flag.expire", webhook: "flag.changed"},
+		}, policy: appliesApprovedChange, audit: "flag.expire", webhook: "flag.changed"},
 		"segment.expire": {prepare: func(f *matrixFixture) fsm.Command {
 			f.mustApply(fsm.EditMembers{Scope: env, Key: "s", Add: []string{"acme"}, Until: at})
 			f.now += 60_000
 			return fsm.ExpireKeys{Scope: env, Node: "segment/s"}
-		}, policy: appliesApprovedChange, frozen: frozen, audit: "segment.expire", webhook: "segment.changed"},
+		}, policy: appliesApprovedChange, audit: "segment.expire", webhook: "segment.changed"},
 
 		"template.put": {prepare: after(template), policy: isEdit, audit: "template.put", webhook: "template.created"},
 		"template.delete": {

@@ -305,7 +305,7 @@ func TestController_RemovesKeyOnceAtItsEndDate(t *testing.T) {
 		}
 		require.Equal(t, 0, expiriesAfter(900*time.Millisecond))
 		require.Equal(t, 1, expiriesAfter(200*time.Millisecond))
-		w.mustApply(fsm.Freeze{Scope: dev, Reason: "incident"})
+		w.mustApply(fsm.Freeze{Scope: dev, Reason: "restore", DelaysEnds: true})
 		require.Equal(t, 1, expiriesAfter(5*time.Second))
 		w.mustApply(fsm.Unfreeze{Scope: dev})
 		require.Equal(t, 2, expiriesAfter(time.Second))

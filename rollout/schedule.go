@@ -26,6 +26,8 @@ func dueScheduleOf(x *model.Override) fsm.DueSchedule {
 // advanceCommand returns the command that advances a due schedule to the time now.
 func advanceCommand(now time.Time, env *fsm.Environment, run fsm.DueSchedule) fsm.AdvanceSchedule {
 	c := run.Command(model.Scope{Tenant: env.Tenant(), Environment: env.Key()})
+	c.PassesFreeze = env.PassesFreeze(model.Override{Flag: run.Flag, Owner: run.Schedule.Owner(), Controls: run.Schedule.RolloutTarget(),
+		Schedule: run.Schedule, Progress: run.Progress}, now.UnixMilli())
 	if run.Schedule.Cron != "" && !run.Progress.Over && run.Progress.State == "" {
 		return withOccurrences(c, now, run)
 	}

@@ -146,21 +146,6 @@ func TestSchedule_RunsNewestMissedOccurrence(t *testing.T) {
 	})
 }
 
-func TestSchedule_WaitsDuringFreeze(t *testing.T) {
-	withController(t, func(w *world) {
-		w.createFlagServingOff("a")
-		w.mustApply(fsm.PutSchedule{
-			Scope: dev, Schedule: &model.Schedule{Flag: "a", Action: model.ActionDisable, Start: instantIn(time.Hour)},
-		})
-		w.mustApply(fsm.Freeze{Scope: dev, Reason: "incident"})
-		w.advanceTime(2 * time.Hour)
-		require.True(t, w.isEnabled("a"))
-		w.mustApply(fsm.Unfreeze{Scope: dev})
-		w.advanceTime(time.Minute)
-		require.False(t, w.isEnabled("a"))
-	})
-}
-
 func TestSchedule_EndsIfTimeZoneIsUnknown(t *testing.T) {
 	withController(t, func(w *world) {
 		w.createFlagServingOff("a")

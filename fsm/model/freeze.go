@@ -14,6 +14,10 @@ type Frozen struct {
 	By     Actor      `json:"by"`
 	Since  int64      `json:"since"`          // leader time, unix ms
 	Until  int64      `json:"until,omitzero"` // leader time; 0: until it is lifted manually
+
+	// PassesEnds is set if the freeze delays neither planned ends nor steps that only move users to the off variant. It is not set for the
+	// freeze of a restore, or for one from before state version 15.
+	PassesEnds bool `json:"passesEnds,omitzero"`
 }
 
 // FreezeOf is the scope of a freeze. A freeze of a tenant or the cluster is stored in each affected environment.

@@ -273,7 +273,7 @@ func EncodeFreeze(f *model.Frozen) *hoistv1.Freeze {
 		return nil
 	}
 	return &hoistv1.Freeze{Reason: f.Reason, By: EncodeActor(f.By), Since: millis(f.Since), Until: optionalMillis(f.Until),
-		Of: string(f.Of), Flag: f.Flag, Kind: string(f.Kind)}
+		Of: string(f.Of), Flag: f.Flag, Kind: string(f.Kind), DelaysEnds: !f.PassesEnds}
 }
 
 // EncodeBudget turns an error budget into a message; nil for none.

@@ -74,7 +74,7 @@ func Amend(earlier, current *fsm.State, cause Cause, o Options, now int64, kills
 	}
 	required = slices.Concat(required, kills, keptBindings(earlier, current))
 	if o.Freeze {
-		required = append(required, cause.freeze())
+		required = append(required, cause.freeze(earlier))
 	}
 	run := amendKeepingCuts
 	if !o.KeepMitigations || o.DiscardCuts {
@@ -95,8 +95,13 @@ func withAllHolds(s *fsm.State) (_ *fsm.State, err error) {
 	return s, nil
 }
 
-// freeze returns the command that freezes the cluster for the cause.
-func (c Cause) freeze() fsm.Command { return fsm.Freeze{Of: model.OfCluster, Reason: c.description} }
+// freeze returns the command that freezes a restored state for the cause. It delays ends too, because nobody has reviewed them yet.
+func (c Cause) freeze(restored *fsm.State) fsm.Command {
+	return fsm.Freeze{Of: model.OfCluster, Reason: c.description, DelaysEnds: canPassEnds(restored)}
+}
+
+// canPassEnds reports whether a new freeze lets planned ends run unless its command has DelaysEnds.
+func canPassEnds(s *fsm.State) bool { return s.CheckSupported(fsm.Freeze{DelaysEnds: true}) == nil }
 
 // amend applies the optional commands and then the required ones, and returns the outcomes of the optional commands.
 func amend(earlier, current *fsm.State, cause Cause, optional, required []fsm.Command, now int64) (*fsm.State, []fsm.Outcome, error) {

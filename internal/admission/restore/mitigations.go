@@ -27,7 +27,7 @@ func keptMitigations(backup, current *fsm.State, now int64) (commands []fsm.Comm
 		commands = append(commands, keptHolds(restored, env)...)
 		commands = append(commands, stoppedLaunches(backup, restored, env)...)
 		for _, f := range slices.Backward(endingFreezes(restored, env, now)) { // the longest is last, and replaces the others of its scope
-			if c := keptFreeze(scope, f, now); f.Kind != model.FreezeBudget && !slices.Contains(freezes, c) {
+			if c := keptFreeze(backup, scope, f, now); f.Kind != model.FreezeBudget && !slices.Contains(freezes, c) {
 				freezes = append(freezes, c)
 			}
 		}
@@ -138,8 +138,9 @@ func ClusterFrozen(s *fsm.State, now int64) bool {
 }
 
 // keptFreeze returns the command that repeats an active freeze until its end.
-func keptFreeze(scope model.Scope, f *model.Frozen, now int64) fsm.Command {
+func keptFreeze(backup *fsm.State, scope model.Scope, f *model.Frozen, now int64) fsm.Command {
 	c := fsm.Freeze{Of: f.Of, Flag: f.Flag, Kind: f.Kind, Reason: keptReason("frozen by "+actorText(f.By), f.Reason)}
+	c.DelaysEnds = !f.PassesEnds && canPassEnds(backup)
 	if f.Of == model.OfTenant {
 		c.Tenant = scope.Tenant
 	} else if f.Of != model.OfCluster {

@@ -99,7 +99,7 @@ func (r *Rewind) Amend(base *fsm.State, revision uint64, now int64, kills ...fsm
 	}
 	cause := Cause{recoveryActor, "cluster.recover", fmt.Sprintf("the cluster was recovered to the state before revision %d", revision),
 		time.UnixMilli(r.Earlier.Now())}
-	amended, outcomes, err := amendKeepingCuts(base, r.Later, cause, commands, append(slices.Clip(kills), cause.freeze()), now)
+	amended, outcomes, err := amendKeepingCuts(base, r.Later, cause, commands, append(slices.Clip(kills), cause.freeze(base)), now)
 	if err != nil {
 		return nil, err
 	}

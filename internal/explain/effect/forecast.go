@@ -216,7 +216,7 @@ func (t *timeline) assumptions(p *pending, until int64) (list []string) {
 				add("%s stays as it is.", name(flag, x.Owner))
 			case x.Schedule != nil && x.Progress.State != "":
 				add("%s stays %s.", name(flag, x.Owner), x.ScheduleStatus())
-			case env.FrozenFor(flag) != nil && (r != nil || x.Schedule != nil && !x.Done()):
+			case r != nil && env.FrozenFor(flag) != nil, x.Schedule != nil && env.ScheduleTime(x, until).Freeze != nil:
 				add("a freeze still holds %s.", name(flag, x.Owner))
 			case r != nil && isWaiting(r):
 				add("%s still waits for an operator or a gate, at step %d.", name(flag, x.Owner), r.Step+1)

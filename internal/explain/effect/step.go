@@ -31,7 +31,7 @@ type step struct {
 	kind   stepKind
 	flag   string // empty for a request, a freeze and a segment
 	owner  string // such as "schedule/s4", "change/ID", "promotion/ID" or "rollout/ID"
-	due    int64  // unix ms
+	due    int64  // unix ms; later than planned if it keeps its distance from a late raise
 	zone   string
 	origin string // the owner of the request that creates the schedule or rollout, which has no ID yet; otherwise empty
 
@@ -70,33 +70,49 @@ func (b *branch) state() sideState { return sideState{b.View(), b.Environment()}
 // steps returns the next step of everything that is pending. A freeze replaces the steps that it holds.
 func (b *branch) steps() (steps []step) {
 	env := b.Environment()
-	add := func(s step, holder *model.Frozen) {
-		if holder == nil {
+	add := func(s step, t fsm.StepTime) {
+		if s.due = t.At; t.At != fsm.Never {
 			steps = append(steps, s)
-		} else if holder.Until > 0 {
-			steps = append(steps, step{kind: wakeUp, due: holder.Until})
+		}
+		if t.Freeze != nil && t.Freeze.Until > 0 {
+			steps = append(steps, step{kind: wakeUp, due: t.Freeze.Until})
 		}
 	}
 	for _, flag := range b.flags {
 		for _, x := range env.Overrides(flag) {
-			if s, ok := b.stepOf(env, x); ok {
-				s.origin = b.origins[s.id()]
-				add(s, env.FrozenFor(flag))
-				if x.Schedule != nil && x.Schedule.Cron != "" && x.Schedule.End != "" { // the timeline skips the runs that lead there
-					add(step{kind: wakeUp, due: parseInstant(x.Schedule.End).UnixMilli()}, env.FrozenFor(flag))
-				}
+			s, ok := b.stepOf(env, x)
+			if !ok {
+				continue
+			}
+			s.origin = b.origins[s.id()]
+			if x.Schedule == nil {
+				add(s, unlessFrozen(s.due, env.FrozenFor(flag)))
+				continue
+			}
+			t := env.ScheduleTime(x, b.Now())
+			add(s, t)
+			if x.Schedule.Cron != "" && x.Schedule.End != "" && t.Freeze == nil { // the timeline skips the runs that lead there
+				steps = append(steps, step{kind: wakeUp, due: parseInstant(x.Schedule.End).UnixMilli()})
 			}
 		}
 	}
 	for _, node := range b.dated {
 		if s, ok := b.expiryOf(env, node); ok {
-			add(s, env.FreezeOfExpiry(node))
+			add(s, unlessFrozen(s.due, env.FreezeOfExpiry(node)))
 		}
 	}
 	for _, c := range b.requests {
-		add(step{kind: requestRun, owner: requestOwner(c), due: c.NotBefore, zone: c.Zone, request: c}, env.HoldingFreeze(c))
+		add(step{kind: requestRun, owner: requestOwner(c), zone: c.Zone, request: c}, env.ChangeTime(c))
 	}
 	return steps
+}
+
+// unlessFrozen returns the time of a step that is due at a time, and that a freeze delays unless it is nil.
+func unlessFrozen(due int64, f *model.Frozen) fsm.StepTime {
+	if f != nil {
+		return fsm.StepTime{At: fsm.Never, Freeze: f}
+	}
+	return fsm.StepTime{At: due}
 }
 
 // firstStep returns the step that runs first among some that are due at the time now. Package due orders schedules and requests. Rollouts
@@ -129,8 +145,13 @@ func (b *branch) orderOf(s step, now int64) due.Step {
 	if s.kind == expiry {
 		return due.OfExpiry(enddate.Expiry{Node: s.expiringNode(), At: s.due})
 	}
-	overrides := env.Overrides(s.flag)
-	return due.OfSchedule(overrides[slices.IndexFunc(overrides, func(x model.Override) bool { return x.Owner == s.owner })], now)
+	return due.OfSchedule(b.overrideOf(s), now)
+}
+
+// overrideOf returns the override of the schedule that a step belongs to.
+func (b *branch) overrideOf(s step) model.Override {
+	overrides := b.Environment().Overrides(s.flag)
+	return overrides[slices.IndexFunc(overrides, func(x model.Override) bool { return x.Owner == s.owner })]
 }
 
 func requestOwner(c *fsm.Change) string {
@@ -140,7 +161,6 @@ func requestOwner(c *fsm.Change) string {
 func (b *branch) stepOf(env *fsm.Environment, x model.Override) (s step, ok bool) {
 	if x.Schedule != nil {
 		s = step{kind: scheduleRun, flag: x.Flag, owner: x.Owner, zone: x.Schedule.Zone, schedule: x.Schedule}
-		s.due = parseInstant(x.Next()).UnixMilli()
 		return s, x.Next() != "" && env.RunsSchedule(x)
 	}
 	r := liveRollout(env, x)
@@ -186,9 +206,12 @@ func (b *branch) run(s step, now int64) (ran bool, err error) {
 	switch s.kind {
 	case scheduleRun:
 		c := fsm.AdvanceSchedule{Scope: scope, Flag: s.flag, Rule: s.schedule.Rule, ID: s.schedule.ID}
+		x := b.overrideOf(s)
+		c.PassesFreeze = b.Environment().PassesFreeze(x, now)
 		if s.schedule.Cron != "" {
+			s.due = parseInstant(x.Next()).UnixMilli() // a freeze may have delayed it until the end
 			at := b.future.latestRun(s, now)
-			c.Due, c.At, c.Next = model.Instant(s.due), model.Instant(at), b.future.nextRun(s.schedule, at)
+			c.Due, c.At, c.Next = x.Next(), model.Instant(at), b.future.nextRun(s.schedule, at)
 		}
 		err := b.Run(c)
 		b.dropUnscheduled()

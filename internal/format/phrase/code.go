@@ -18,7 +18,6 @@ const (
 	CodeHoldsPlans    = "holds-plans" // also the code of an error
 	CodeKeepsPlans    = "keeps-plans"
 	CodeResumed       = "resumed"
-	CodeOverdueSteps  = "overdue-steps"
 
 	CodeUnknownEnvironment    = "unknown-environment"
 	CodeUnknownFlag           = "unknown-flag"

@@ -8,7 +8,6 @@ package due
 
 import (
 	"cmp"
-	"math"
 	"slices"
 	"time"
 
@@ -17,9 +16,6 @@ import (
 	"github.com/hoistflags/hoist/fsm/replay/enddate"
 	"github.com/hoistflags/hoist/internal/schedules/calendar"
 )
-
-// Never is the time of the next step if there is none.
-const Never = math.MaxInt64
 
 // Step is the next run of a schedule, a scheduled change request or promotion, or an expiry. Exactly one of Schedule, Change and Expiry
 // is set.
@@ -91,30 +87,35 @@ func (s Step) rank() (rank int) {
 	return rank
 }
 
-// List returns the steps of an environment that are due at the time now, in order, and the time of the first step that is not due yet. It
-// omits the steps that a freeze holds. Times are unix ms.
+// List returns the steps of an environment that are due at the time now, in order, and when to ask again, or [fsm.Never]. It omits the steps
+// that wait for the end of a freeze, or for their distance from a late raise. Times are unix ms.
 func List(env *fsm.Environment, now int64) (steps []Step, next int64) {
 	expiries, next := env.DueExpiries(now)
 	for _, x := range expiries {
 		steps = append(steps, OfExpiry(x))
 	}
-	for _, x := range schedulesOf(env) {
-		if at, unknown := x.NextTime(); !unknown && (at == "" || env.FrozenFor(x.Flag) != nil) {
-			continue
-		}
-		if step := OfSchedule(x, now); step.At <= now {
+	add := func(step Step, at int64) {
+		if at <= now {
 			steps = append(steps, step)
 		} else {
-			next = min(next, step.At)
+			next = min(next, at)
+		}
+	}
+	for _, x := range schedulesOf(env) {
+		switch at, unknown := x.NextTime(); {
+		case unknown:
+			add(OfSchedule(x, now), 0)
+		case at > model.Instant(now):
+			next = min(next, enddate.Parse(at))
+		case at != "":
+			add(OfSchedule(x, now), env.ScheduleTime(x, now).At)
 		}
 	}
 	for _, c := range env.ScheduledChanges() {
-		switch {
-		case env.HoldingFreeze(c) != nil:
-		case c.NotBefore <= now:
-			steps = append(steps, OfChange(env, c))
-		default:
+		if c.NotBefore > now {
 			next = min(next, c.NotBefore)
+		} else {
+			add(OfChange(env, c), env.ChangeTime(c).At)
 		}
 	}
 	slices.SortFunc(steps, Compare)

@@ -45,17 +45,22 @@ func (wr *writer) skipRequestIfReviewed(ctx context.Context, state *fsm.State, w
 	}
 	p := w.proposal
 	p.ExpectedRevision = nil // the write itself compares it
-	_, err := wr.simulate(ctx, p, apply, &checkedWrite{})
-	if err == nil {
-		err = checkNoRejectedEdits(state, env, apply)
-	}
+	err := wr.tryReviewedApply(ctx, state, env, p, apply)
 	if rejection, ok := errors.AsType[*model.Error](err); ok && rejection.Kind == model.KindProtected {
-		w.approvalWarnings = warnings.OfReviewedRequest(env, rejection, unbatched(apply))
+		w.approvalWarnings = warnings.OfReviewedRequest(rejection)
 		return nil
 	}
 	// No approval would remedy any other error, and the write reports it.
 	o.ChangeTitle, o.AutoApply, w.OpensRequest = "", false, false
 	return nil
+}
+
+// tryReviewedApply returns the error of an apply as a direct write, without writing it.
+func (wr *writer) tryReviewedApply(ctx context.Context, state *fsm.State, env *fsm.Environment, p fsm.Proposal, apply fsm.Command) error {
+	if _, err := wr.simulate(ctx, p, apply, &checkedWrite{}); err != nil {
+		return err
+	}
+	return checkNoRejectedEdits(state, env, apply)
 }
 
 // checkNoRejectedEdits rejects a reviewed apply that repeats an edit which an approver has rejected. The files keep that edit, so any later

@@ -105,7 +105,7 @@ func (s Schedules) resumeRequest(ctx context.Context, req Request, scope model.S
 		if err != nil {
 			return nil, err
 		}
-		return plan.resumeCommand(goesIntoRequest(req.Options)), nil
+		return plan.resumeCommand(goesIntoRequest(req.Options) || plan.startsLater()), nil
 	})
 	renewal, err := s.renewRequest(ctx, req, scope, id, resume, true)
 	if err != nil {
@@ -219,8 +219,9 @@ func (p plannedChange) hasApprovals() bool {
 	return p.change.Open() && p.change.Status != fsm.ChangeInvalid && p.change.ValidApprovals() >= p.change.Required
 }
 
+// startsLater reports whether the request waits for its start time, or for its distance from a late raise.
 func (p plannedChange) startsLater() bool {
-	return p.change.StartTime() > changereview.CurrentTime(p.state).UnixMilli()
+	return p.env.ChangeTime(p.change).At > changereview.CurrentTime(p.state).UnixMilli()
 }
 
 // isReadyToApply reports whether only its hold has kept the request from running.

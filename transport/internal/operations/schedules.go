@@ -4,6 +4,9 @@ import (
 	"context"
 	"slices"
 	"strings"
+	"time"
+
+	"google.golang.org/protobuf/types/known/timestamppb"
 
 	"github.com/hoistflags/hoist/fsm"
 	"github.com/hoistflags/hoist/fsm/model"
@@ -177,6 +180,10 @@ func (s Schedules) scheduleAfter(scope model.Scope, id string, receipt *hoistv1.
 func currentSchedule(env *fsm.Environment, x model.Override) *hoistv1.Schedule {
 	m := wire.EncodeSchedule(env.Key(), x)
 	m.CreatedBy = wire.EncodeActor(origin.Author(env, x))
+	m.PassesFreezes = !env.RunsSchedule(x) || env.IsEndOrReduction(x) // a schedule that does not run describes an end date
+	if t := env.ScheduleTime(x, 0); m.GetNext() != nil && t.Freeze == nil {
+		m.Next = timestamppb.New(time.UnixMilli(t.At))
+	}
 	m.Blocker, m.Notice = env.ScheduleOutlook(x)
 	return m
 }

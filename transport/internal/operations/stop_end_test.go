@@ -12,7 +12,6 @@ import (
 	"github.com/hoistflags/hoist/fsm"
 	"github.com/hoistflags/hoist/fsm/model"
 	hoistv1 "github.com/hoistflags/hoist/transport/api/hoist/v1"
-	"github.com/hoistflags/hoist/transport/apierror"
 	"github.com/hoistflags/hoist/transport/internal/operations"
 )
 
@@ -59,34 +58,21 @@ func TestResume_ShowsAndRunsAnOverdueLaunch(t *testing.T) {
 	}
 }
 
-func TestUnkillResume_NamesSeveralOverdueSteps(t *testing.T) {
+func TestUnkillResume_KeepsTheDistanceOfOverdueSteps(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		f := newFixture(t)
 		f.putFlags(dev, flagServing(t, "checkout", "off"))
-		for hours, percentage := range []float64{25, 100} {
-			createCheckoutSchedule(
-				f,
-				operations.ScheduleRequest{Action: "SET_PERCENTAGE", Percentage: &percentage, Start: dateIn(hours + 1)},
-			)
+		for hours, percentage := range []float64{1, 100} {
+			createCheckoutSchedule(f, operations.ScheduleRequest{Action: "SET_PERCENTAGE", Percentage: &percentage, Start: dateIn(2*hours + 1)})
 		}
 		f.apply(fsm.Kill{Scope: dev, Key: "checkout"})
 		f.holdPlans()
-		time.Sleep(3 * time.Hour)
-		const steps = `2 overdue steps of flag checkout run at once.*25 ?% \(due at .*100 ?% \(due at`
+		time.Sleep(4 * time.Hour)
 
-		_, err := f.unkillAndResume(nil)
-		require.Equal(t, "unconfirmed", apierror.From(err).Code)
-		require.Regexp(t, steps, err.Error())
-		require.Equal(t, []string{"checkout"}, f.killedKeys(dev))
-
-		proposed := f.accepted(f.unkillAndResume(&writeOptions{ChangeTitle: "It is over"}))
-		require.Regexp(t, steps, strings.Join(proposed.GetWarnings(), "\n"))
-		_, warnings := f.Changes.Review(t.Context(), f.viewChange(proposed.GetChangeId(), nil))
-		require.Regexp(t, steps, warnings[0].Message)
-
-		f.accepted(f.unkillAndResume(&writeOptions{Confirmed: true}))
-		require.True(t, f.willServeOn(dev, "checkout", "ann", 1))
+		f.accepted(f.unkillAndResume(nil))
+		require.False(t, f.willServeOn(dev, "checkout", "ann", 1))
+		require.True(t, f.willServeOn(dev, "checkout", "ann", 3))
 	})
 }
 

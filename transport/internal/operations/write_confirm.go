@@ -88,8 +88,7 @@ func failedGuardrails(env *fsm.Environment, ship fsm.TransitionExperiment) (fail
 	return failed
 }
 
-// risksToConfirm describes the flags in use that a command removes, the kills that it weakens, the overdue steps that it runs, and
-// the last admin token that it revokes.
+// risksToConfirm describes the flags in use that a command removes, the kills that it weakens, and the last admin token that it revokes.
 func (wr *writer) risksToConfirm(ctx context.Context, w *checkedWrite, p fsm.Proposal, cmd, shaped fsm.Command) (risks problem.List) {
 	if revoke, ok := cmd.(fsm.RevokeToken); ok {
 		return warnings.OfLastAdmin(wr.store.State(), revoke.ID, w.Caller.Actor)
@@ -97,9 +96,6 @@ func (wr *writer) risksToConfirm(ctx context.Context, w *checkedWrite, p fsm.Pro
 	env, ok := w.EnvironmentBefore() // a kill or a disable has none
 	if !ok {
 		return nil
-	}
-	if w.request.resumesPlans { // the caller has not named the plans
-		risks = warnings.OfOverdueSteps(w.Before, env, unbatched(cmd))
 	}
 	_, isUndo := cmd.(fsm.Restore)
 	var after *fsm.Environment

@@ -85,10 +85,9 @@ const (
 	DiffersFromFiles Code = "differs-from-files"      // a FlagSet that does not keep drift will overwrite the write
 	OverwritesDrift  Code = drift.CodeOverwritesDrift // a request from flag files undoes a write
 
-	HoldsPlans   Code = phrase.CodeHoldsPlans   // a removed or narrowed rule holds plans that could be kept
-	KeepsPlans   Code = phrase.CodeKeepsPlans   // the author or an approver has kept such plans
-	Resumed      Code = phrase.CodeResumed      // an unkill or an enable resumes plans
-	OverdueSteps Code = phrase.CodeOverdueSteps // several steps of a flag run at once
+	HoldsPlans Code = phrase.CodeHoldsPlans // a removed or narrowed rule holds plans that could be kept
+	KeepsPlans Code = phrase.CodeKeepsPlans // the author or an approver has kept such plans
+	Resumed    Code = phrase.CodeResumed    // an unkill or an enable resumes plans
 )
 
 // The codes of errors that are more specific than their model.Kind.

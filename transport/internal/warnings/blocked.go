@@ -1,6 +1,7 @@
 package warnings
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"slices"
@@ -30,7 +31,7 @@ func (*Checker) blockedWarnings(_ context.Context, w *Write) (warnings problem.L
 			caller.May(auth.Permission{Verb: fsm.VerbReadConfig}, env.Key()) != nil {
 			continue
 		}
-		warnings = append(warnings, releasedChanges(old, env, after.Now())...)
+		warnings = append(warnings, releasedChanges(after, old, env)...)
 		for _, c := range w.reachedChanges(env, scheduled) {
 			now := changereview.Blockers(after, env, c, caller)
 			if len(now) == 0 {
@@ -132,13 +133,23 @@ func withBlocker(warning problem.Problem, blocker *model.Error) problem.Problem 
 	return warning.WithRemedy(cause.Remedy)
 }
 
-// releasedChanges describes the overdue change requests that a freeze held before a write, and that are applied now.
-func releasedChanges(before, after *fsm.Environment, now int64) (warnings problem.List) {
-	for _, c := range before.ScheduledChanges() {
-		if c.NotBefore <= now && before.HoldingFreeze(c) != nil && after.HoldingFreeze(c) == nil {
-			warnings = append(warnings, problem.New(problem.Released, "change request %s (%q) in %s was due at %s, and is applied now",
-				c.ID, c.Title, after.Key(), problem.TimeText(c.NotBefore)).About(model.ObjectChange, c.ID).WithTime(c.NotBefore))
+// releasedChanges describes the overdue change requests that a freeze held before a write, and that it releases.
+func releasedChanges(state *fsm.State, before, after *fsm.Environment) (warnings problem.List) {
+	released := slices.DeleteFunc(before.ScheduledChanges(), func(c *fsm.Change) bool {
+		return c.NotBefore > state.Now() || before.HoldingFreeze(c) == nil || after.HoldingFreeze(c) != nil
+	})
+	slices.SortStableFunc(released, func(a, b *fsm.Change) int { return cmp.Compare(a.NotBefore, b.NotBefore) })
+	written := map[string]bool{}
+	for _, c := range released {
+		outcome := "is applied now"
+		for _, flag := range state.FlagsOfPlan(after, c) {
+			if written[flag] {
+				outcome = "follows the earlier request for flag " + flag + "; if both raise it, they keep their planned distance"
+			}
+			written[flag] = true
 		}
+		warnings = append(warnings, problem.New(problem.Released, "change request %s (%q) in %s was due at %s, and %s",
+			c.ID, c.Title, after.Key(), problem.TimeText(c.NotBefore), outcome).About(model.ObjectChange, c.ID).WithTime(c.NotBefore))
 	}
 	return warnings
 }

@@ -43,6 +43,7 @@ var warningChecks = []warningCheck{
 	(*Checker).driftWarnings,
 	(*Checker).blockedWarnings,
 	(*Checker).frozenPlanWarnings,
+	(*Checker).newFreezeWarnings,
 	(*Checker).conflictWarnings,
 	(*Checker).commandWarnings,
 	(*Checker).haltedByKillWarnings,

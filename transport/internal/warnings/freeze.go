@@ -3,11 +3,16 @@ package warnings
 import (
 	"cmp"
 	"context"
+	"fmt"
 	"slices"
+	"strings"
 
 	"github.com/hoistflags/hoist/fsm"
 	"github.com/hoistflags/hoist/fsm/model"
+	"github.com/hoistflags/hoist/fsm/replay/enddate"
+	"github.com/hoistflags/hoist/fsm/replay/itemnode"
 	"github.com/hoistflags/hoist/internal/explain/effect"
+	"github.com/hoistflags/hoist/transport/auth"
 	"github.com/hoistflags/hoist/transport/internal/impact"
 	"github.com/hoistflags/hoist/transport/internal/problem"
 )
@@ -30,10 +35,66 @@ func (*Checker) frozenPlanWarnings(_ context.Context, w *Write) problem.List {
 	}
 	for _, x := range env.ScheduledOf(w.Target.Key) {
 		if x.Revision == w.revision() && x.Next() != "" {
-			return waits("schedule "+x.Schedule.ID, env.FrozenFor(x.Flag), instantMillis(x.Next()))
+			return waits("schedule "+x.Schedule.ID, env.ScheduleTime(x, w.After.Now()).Freeze, instantMillis(x.Next()))
 		}
 	}
 	return nil
+}
+
+// newFreezeWarnings lists the planned steps that a new freeze does not delay, in the environments that the caller may read.
+func (*Checker) newFreezeWarnings(_ context.Context, w *Write) (warnings problem.List) {
+	if w.freeze == nil {
+		return nil
+	}
+	isNew := func(f *model.Frozen) bool {
+		return f.Same(&model.Frozen{Of: w.freeze.Of, Flag: w.freeze.Flag}) && f.Reason == w.freeze.Reason
+	}
+	for _, env := range w.After.Environments(w.Caller.Tenant) {
+		at := slices.IndexFunc(env.Freezes(), isNew)
+		if at < 0 || w.Target.Environment != "" && w.Target.Environment != env.Key() ||
+			w.Caller.May(auth.Permission{Verb: fsm.VerbReadConfig}, env.Key()) != nil {
+			continue
+		}
+		if !env.Freezes()[at].PassesEnds {
+			return problem.List{problem.New(problem.DuringFreeze, "this freeze also delays planned ends, because the cluster's upgrade is "+
+				"not complete").WithCommand("to complete it; then repeat the freeze", "hoist cluster finalize")}
+		}
+		warnings = append(warnings, stepsDuring(w.After, env, env.Freezes()[at])...)
+	}
+	return warnings.Limit(maxFlagWarnings, "%d more planned steps still run during the freeze")
+}
+
+// stepsDuring names the next step of each plan that runs during a freeze.
+func stepsDuring(state *fsm.State, env *fsm.Environment, f *model.Frozen) (warnings problem.List) {
+	end := cmp.Or(f.Until, fsm.Never)
+	add := func(at int64, format string, args ...any) {
+		if at < end {
+			warnings = append(warnings, problem.New(problem.DuringFreeze, "the freeze does not delay %s in %s, at %s",
+				fmt.Sprintf(format, args...), env.Key(), problem.TimeText(at)).WithTime(at))
+		}
+	}
+	for _, x := range slices.Concat(env.Scheduled(), env.DeclaredSchedulesOf("")) {
+		if !f.Covers(x.Flag) || !env.RunsSchedule(x) {
+			continue
+		}
+		at, step := env.ScheduleTime(x, state.Now()).At, "the reduction by"
+		if at == enddate.Parse(x.Schedule.End) {
+			step = "the end of"
+		}
+		add(at, "%s schedule %s of flag %s", step, x.Schedule.PublicID(), x.Flag)
+	}
+	for _, c := range env.ScheduledChanges() {
+		if c.Kind == fsm.ChangeEdit && (f.Of != model.OfFlag || slices.Contains(state.FlagsOfPlan(env, c), f.Flag)) {
+			add(env.ChangeTime(c).At, "request %s (%q)", c.ID, c.Title)
+		}
+	}
+	expiries, _ := env.DueExpiries(end - 1)
+	for _, x := range expiries {
+		if f.Of != model.OfFlag || x.Node == itemnode.Flag(f.Flag) {
+			add(x.At, "the end dates of %s", strings.Replace(x.Node, "/", " ", 1))
+		}
+	}
+	return warnings
 }
 
 // freezeWarning reports that a write gives a feature to more users during a freeze, which blocks no edit. A freeze holds a request with a

@@ -66,6 +66,7 @@ type commandSummary struct {
 	urgentWarnings    problem.List // replace the checks against clients
 	schedules         scheduleNotes
 	ship              fsm.Command // the command, if it ships a variant of an experiment
+	freeze            *fsm.Freeze // the command, if it is one
 	rollsBack         string      // the ID of the promotion whose rollback the command performs or requests
 }
 
@@ -89,6 +90,9 @@ func (w *Write) SetCommand(state *fsm.State, cmd fsm.Command) {
 	if move, ok := cmd.(fsm.TransitionRollout); ok {
 		w.abortsRollout = move.Action == model.RolloutActionAbort
 	}
+	if freeze, ok := cmd.(fsm.Freeze); ok {
+		w.freeze = &freeze
+	}
 	if MayLaunch(cmd) {
 		w.Launch = cmd
 	}
@@ -102,9 +106,6 @@ func (w *Write) SetCommand(state *fsm.State, cmd fsm.Command) {
 	w.commandWarnings = append(w.commandWarnings, endDateWarnings(state, cmd, w.Options.GetStartAt())...)
 	if env, ok := w.EnvironmentBefore(); ok && isBatch {
 		w.commandWarnings = append(w.commandWarnings, OfSeveralKills(env, batch.Commands)...)
-		w.commandWarnings = append(w.commandWarnings, OfOverdueSteps(state, env, batch.Commands)...)
-	} else if ok {
-		w.commandWarnings = append(w.commandWarnings, OfOverdueSteps(state, env, []fsm.Command{cmd})...)
 	}
 	if ship, ok := cmd.(fsm.TransitionExperiment); ok && ship.Action == model.ExperimentShip {
 		w.ship = ship

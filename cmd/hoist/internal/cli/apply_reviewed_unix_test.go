@@ -5,6 +5,7 @@ package cli
 import (
 	"crypto/sha256"
 	"fmt"
+	"slices"
 	"strconv"
 	"strings"
 	"testing"
@@ -163,12 +164,53 @@ func TestReviewedBinding_OpensRequestDuringFreeze(t *testing.T) {
 	p.requireRequest("value: 6", "value: 7")
 }
 
-func TestReviewedBinding_ExplainsWhyADisableWaits(t *testing.T) {
+// servesPay reports whether any of some users gets the flag pay, of whom it initially reaches several.
+func servesPay(t *testing.T) bool {
+	return slices.ContainsFunc(strings.Split("abcdefghijklmnopqrst", ""), func(user string) bool { return servedTo(t, user, "pay") == "true" })
+}
+
+func TestReviewedBinding_StopsAtOnceWhileItsRequestIsOpen(t *testing.T) {
+	t.Parallel()
+	p := startPipeline(t, "reviewed: true", "")
+	require.True(t, servesPay(t))
+	mustRunLine(t, "env freeze --reason release")
+	p.replace(`20%, "off": 80%`, `50%, "off": 50%`)
+	p.requireRequest(pollsOff, pollsOn)
+
+	got := p.merge(searchOn, searchOff)
+	require.Zero(t, got.Code, got.Stderr)
+	require.Contains(t, got.Stderr, "the reduction of flag search needs no approval, and is in effect already")
+	require.Equal(t, "false", servedTo(t, "ann", "search"))
+
+	p.requireRequest("pay, type: boolean, enabled: true", "pay, type: boolean, enabled: false")
+	require.False(t, servesPay(t))
+	require.NotContains(t, mustRun(t, "flag", "get", "pay"), "50", "its raise still waits")
+	require.Equal(t, "false", servedTo(t, "ann", "polls"))
+	require.Len(t, listOpenRequests(t), 1)
+
+	mustRunLine(t, "env unfreeze")
+	mustRunLine(t, "change cancel "+listOpenRequests(t)[0])
+	p.requireDirect("value: 5", "value: 6")
+	require.Equal(t, "true", servedTo(t, "ann", "polls"))
+	require.False(t, servesPay(t))
+}
+
+func TestReviewedBinding_FailsIfAStopWaitsWithARelease(t *testing.T) {
 	t.Parallel()
 	p := startPipeline(t, "reviewed: true", "")
 	mustRunLine(t, "env freeze --reason release")
-	require.NotContains(t, p.merge("value: 5", "value: 6").Stderr, "hoist flag kill")
-	require.Regexp(t, `(?s)because a freeze applies\n.*hoist flag kill search`, p.merge(searchOn, searchOff).Stderr)
+	p.replace(pollsOff, pollsOn)
+	for _, got := range []hoisttest.Result{p.merge(searchOn, searchOff), p.merge("value: 5", "value: 6")} {
+		require.Equal(t, failure.ExitConflict, got.Code, got.Stderr)
+		require.Regexp(t, `(?s)because a freeze applies\n.*hoist flag kill search -e production`, got.Stderr)
+	}
+	p.requireRejected("hoist flag kill search -e production", "apply", p.path, "--keep-drift")
+	require.Equal(t, "true", servedTo(t, "ann", "search"), "half of a swap is harmful")
+	require.Len(t, listOpenRequests(t), 1)
+
+	mustRunLine(t, "flag kill search -e production")
+	require.Equal(t, "false", servedTo(t, "ann", "search"))
+	p.requireRequest("value: 6", "value: 7")
 }
 
 func TestReviewedBinding_ReleasesNoRejectedEdit(t *testing.T) {

@@ -1764,7 +1764,9 @@ type Freeze struct {
 	Of   string `protobuf:"bytes,5,opt,name=of,proto3" json:"of,omitempty"`
 	Flag string `protobuf:"bytes,6,opt,name=flag,proto3" json:"flag,omitempty"`
 	// window, budget, or empty for an incident.
-	Kind          string `protobuf:"bytes,7,opt,name=kind,proto3" json:"kind,omitempty"`
+	Kind string `protobuf:"bytes,7,opt,name=kind,proto3" json:"kind,omitempty"`
+	// Set if it also delays planned ends and reductions, as the freeze of a restore does.
+	DelaysEnds    bool `protobuf:"varint,150,opt,name=delays_ends,json=delaysEnds,proto3" json:"delays_ends,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1846,6 +1848,13 @@ func (x *Freeze) GetKind() string {
 		return x.Kind
 	}
 	return ""
+}
+
+func (x *Freeze) GetDelaysEnds() bool {
+	if x != nil {
+		return x.DelaysEnds
+	}
+	return false
 }
 
 // Budget is an error budget and its status.
@@ -4249,7 +4258,7 @@ const file_hoist_v1_rollout_proto_rawDesc = "" +
 	"\x03run\x18\x01 \x01(\x05R\x03run\x12\x12\n" +
 	"\x04kind\x18\x02 \x01(\tR\x04kind\x12\x12\n" +
 	"\x04step\x18\x03 \x01(\x05R\x04step\x12/\n" +
-	"\x06metric\x18\x04 \x01(\v2\x17.hoist.v1.RolloutMetricR\x06metric\"\xdd\x01\n" +
+	"\x06metric\x18\x04 \x01(\v2\x17.hoist.v1.RolloutMetricR\x06metric\"\xff\x01\n" +
 	"\x06Freeze\x12\x16\n" +
 	"\x06reason\x18\x01 \x01(\tR\x06reason\x12\x1f\n" +
 	"\x02by\x18\x02 \x01(\v2\x0f.hoist.v1.ActorR\x02by\x120\n" +
@@ -4257,7 +4266,9 @@ const file_hoist_v1_rollout_proto_rawDesc = "" +
 	"\x05until\x18\x04 \x01(\v2\x1a.google.protobuf.TimestampR\x05until\x12\x0e\n" +
 	"\x02of\x18\x05 \x01(\tR\x02of\x12\x12\n" +
 	"\x04flag\x18\x06 \x01(\tR\x04flag\x12\x12\n" +
-	"\x04kind\x18\a \x01(\tR\x04kind\"\xa8\x02\n" +
+	"\x04kind\x18\a \x01(\tR\x04kind\x12 \n" +
+	"\vdelays_ends\x18\x96\x01 \x01(\bR\n" +
+	"delaysEnds\"\xa8\x02\n" +
 	"\x06Budget\x12\x1c\n" +
 	"\tobjective\x18\x01 \x01(\x01R\tobjective\x12\x16\n" +
 	"\x06period\x18\x02 \x01(\tR\x06period\x12\x1a\n" +

@@ -69,7 +69,9 @@ type Schedule struct {
 	// For a schedule from flag files: the levels that it has not reached. start and target_percentage are those of its present level.
 	LaterLevels []*ScheduleLevel `protobuf:"bytes,131,rep,name=later_levels,json=laterLevels,proto3" json:"later_levels,omitempty"`
 	// Only for Create: default or rule:ID, instead of rule. SET_PERCENTAGE needs one of the two if a rule of the flag has a percentage.
-	Controls      string `protobuf:"bytes,140,opt,name=controls,proto3" json:"controls,omitempty"`
+	Controls string `protobuf:"bytes,140,opt,name=controls,proto3" json:"controls,omitempty"`
+	// Its next step is an end, or only moves users to the off variant, so only a freeze with delays_ends delays it. Set by Get and List.
+	PassesFreezes bool `protobuf:"varint,150,opt,name=passes_freezes,json=passesFreezes,proto3" json:"passes_freezes,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -270,6 +272,13 @@ func (x *Schedule) GetControls() string {
 		return x.Controls
 	}
 	return ""
+}
+
+func (x *Schedule) GetPassesFreezes() bool {
+	if x != nil {
+		return x.PassesFreezes
+	}
+	return false
 }
 
 // ScheduleLevel is a percentage that a schedule from flag files serves from a time on.
@@ -916,7 +925,7 @@ var File_hoist_v1_schedule_proto protoreflect.FileDescriptor
 
 const file_hoist_v1_schedule_proto_rawDesc = "" +
 	"\n" +
-	"\x17hoist/v1/schedule.proto\x12\bhoist.v1\x1a\x1cgoogle/protobuf/struct.proto\x1a\x1fgoogle/protobuf/timestamp.proto\x1a\x15hoist/v1/common.proto\"\x87\a\n" +
+	"\x17hoist/v1/schedule.proto\x12\bhoist.v1\x1a\x1cgoogle/protobuf/struct.proto\x1a\x1fgoogle/protobuf/timestamp.proto\x1a\x15hoist/v1/common.proto\"\xaf\a\n" +
 	"\bSchedule\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12\x12\n" +
 	"\x04name\x18\x02 \x01(\tR\x04name\x12 \n" +
@@ -943,7 +952,8 @@ const file_hoist_v1_schedule_proto_rawDesc = "" +
 	"\x06notice\x18x \x01(\tR\x06notice\x12#\n" +
 	"\x04hold\x18\x82\x01 \x01(\v2\x0e.hoist.v1.HoldR\x04hold\x12;\n" +
 	"\flater_levels\x18\x83\x01 \x03(\v2\x17.hoist.v1.ScheduleLevelR\vlaterLevels\x12\x1b\n" +
-	"\bcontrols\x18\x8c\x01 \x01(\tR\bcontrols\x1a;\n" +
+	"\bcontrols\x18\x8c\x01 \x01(\tR\bcontrols\x12&\n" +
+	"\x0epasses_freezes\x18\x96\x01 \x01(\bR\rpassesFreezes\x1a;\n" +
 	"\rMetadataEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
 	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"[\n" +

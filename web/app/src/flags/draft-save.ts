@@ -147,8 +147,7 @@ async function sendDraft(env: string, draft: Draft): Promise<Written & { state?:
   const proposal = await proposalFor(request, title, request?.hasGeneratedTitle);
   if (!needsSchedules(draft)) {
     const isDisable = onlySwitches(draft) && !draft.switched && draft.later === undefined; // it always runs
-    const confirmed = (onlyEnablesNow(draft) && draft.resumes) || undefined; // the bar names the overdue steps
-    return writeEdit(env, draft, { expectedRevision: isDisable ? undefined : base.revision, comment, confirmed }, proposal);
+    return writeEdit(env, draft, { expectedRevision: isDisable ? undefined : base.revision, comment }, proposal);
   }
   await requireUnchanged([shown]); // a new schedule has no revision to expect
   if (request && cancelsRequest(draft)) {

@@ -4,7 +4,7 @@ import { CheckField } from "../parts/choices";
 import { describeWarning } from "../server/problems";
 
 /** isAboutResume reports whether a warning describes the plans that a write resumes. */
-export const isAboutResume = ({ code }: ProblemJson): boolean => code === "resumed" || code === "overdue-steps";
+export const isAboutResume = ({ code }: ProblemJson): boolean => code === "resumed";
 
 interface ResumeProps {
   value: boolean;

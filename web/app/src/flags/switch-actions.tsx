@@ -276,7 +276,7 @@ export function unkill(env: string, keys: string[], done?: () => void): void {
     },
     shows: [shownFlags(env, keys)],
     act: async (comment) => {
-      const confirmed = severalKills().length > 0 || warnings.value.some((w) => w.code === "overdue-steps");
+      const confirmed = severalKills().length > 0;
       const resume = resumes.value;
       const { state, receipt } = await write("FlagService/Unkill", { ...request, resume, write: { comment, confirmed } }, proposal);
       cacheFlag(env, state);

@@ -1,4 +1,4 @@
-// Freezing and unfreezing environments. During a freeze, rollouts and schedules wait, but kills and aborts still work.
+// Freezing and unfreezing environments. During a freeze, rollouts and planned releases wait, but planned ends, kills and aborts still work.
 import { api } from "../server/api";
 import type { FreezeJson } from "../api/hoist/v1/rollout_pb";
 import { counted, listNames } from "../shared/format";
@@ -27,7 +27,7 @@ export function freeze(env: string): void {
   );
   openDialog({
     title: `Freeze ${env}?`,
-    text: "Until the freeze ends, no rollout starts or advances and no schedule runs. Kill and Abort still work.",
+    text: "Until the freeze ends, rollouts and planned releases wait. Planned ends and reductions, Kill and Abort still work.",
     field: { label: "Reason", value: "Incident", required: true },
     more: () => (
       <details>
@@ -104,7 +104,7 @@ export function unfreeze(env: string, freezes: FreezeJson[], { of, flag }: Exten
     get text() {
       const { length } = shown.value.overdue;
       return length > 0
-        ? `This releases ${counted(length, "overdue change")} in ${env} at once.`
+        ? `This releases ${counted(length, "overdue change")} in ${env}. Several raises of one flag keep their planned distance.`
         : `No planned change in ${env} is overdue.`;
     },
     more: () => {

@@ -72,7 +72,7 @@ func (o *approvalOptions) approve(
 		m.hash = r.diffHash
 	} else if w.EffectShown { // the approval that applies a request returns only the warnings of that write
 		decisions := slices.DeleteFunc(slices.Clone(r.warnings), func(warning output.ServerWarning) bool {
-			return warning.Code != phrase.CodeKeepsPlans && warning.Code != phrase.CodeOverdueSteps
+			return warning.Code != phrase.CodeKeepsPlans
 		})
 		a.NoteWarnings(decisions)
 		w.ShownWarnings = output.WarningTexts(decisions)

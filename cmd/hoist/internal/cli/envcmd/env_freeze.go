@@ -28,8 +28,8 @@ func envFreezeCommand(a *command.App) *cobra.Command {
 		Use:         "freeze",
 		Annotations: command.Subject("ENV", "env"),
 		Short:       "Freeze an environment: no rollout starts, advances or completes",
-		Long: `While an environment is frozen, its rollouts do not start, advance or complete. Aborts, rollbacks and kills still work, and metrics are still
-measured. The freeze ends after --for or with "hoist env unfreeze". Every hold is then extended by the time that it was frozen.`,
+		Long: `While an environment is frozen, its rollouts do not start, advance or complete, and planned changes wait. Planned ends and steps that only take a
+feature away still run, and the command lists them. Aborts, rollbacks and kills still work, and metrics are still measured. The freeze ends after --for or with "hoist env unfreeze". Every hold is then extended by the time that it was frozen.`,
 		Example: `  hoist env freeze -e production --reason "incident 7" --for 2h
   hoist env freeze -e production --flag new-checkout --reason "legal review"
   hoist env freeze --whole tenant --reason "release day" --window --for 24h`,
@@ -73,7 +73,7 @@ measured. The freeze ends after --for or with "hoist env unfreeze". Every hold i
 				description += " until " + output.Time(until)
 			}
 			if a.ShowsTable() {
-				defer a.Notef("rollouts and scheduled changes wait; edits, hoist change apply, aborts and kills still take effect")
+				defer a.Notef("rollouts and planned releases wait; planned ends, edits, hoist change apply, aborts and kills still take effect")
 			}
 			return a.Report(cmd.Context(), n, w, response, description)
 		},

@@ -80,7 +80,7 @@ func flagUnkillCommand(a *command.App) *cobra.Command {
 		Short: "End a kill: evaluate the flag's rules again",
 		Long: "End the kill of flags, so that their rules are evaluated again. Several keys, --tag and --all are one atomic write, and one change request if approval is required.\n\n" +
 			"If several writes have killed the selected flags, the command shows who made each kill, when and why, and asks. A script answers with --yes.\n\n" +
-			"With --resume, the same write resumes the plans that no other stop holds. A step whose time has passed runs at once, so at a terminal the command first lists the plans with their effect, and asks. A script needs --yes if several steps of a flag are overdue.\n\n" +
+			"With --resume, the same write resumes the plans that no other stop holds. The first overdue step of a flag runs at once, so at a terminal the command first lists the plans with their effect, and asks. Later raises keep their planned distance from it.\n\n" +
 			"An unkill needs the operator role. An editor can propose it with --change, and it runs after an operator has approved or applied the request.",
 		Example: "  hoist flag unkill new-checkout\n  hoist flag unkill --all --resume -e production --change \"incident 7 is over\"",
 	}

@@ -22,16 +22,20 @@ type sdk struct {
 	remote  bool // a server evaluates its flags
 }
 
+// nodeCommand compiles on the main thread. Otherwise Node can deadlock at its exit, while a background compiler waits for a garbage
+// collection: https://github.com/nodejs/node/issues/54918.
+var nodeCommand = []string{"node", "--single-threaded", "service.js"}
+
 var sdks = []sdk{
 	{name: "go", command: []string{"./service"}},
-	{name: "node", command: []string{"node", "service.js"}},
+	{name: "node", command: nodeCommand},
 	{name: "python", command: []string{"venv/bin/python", "service.py"}},
 	{name: "java", command: []string{
 		cmp.Or(os.Getenv("JAVA"), "java"), "-XX:TieredStopAtLevel=1", "-XX:+UseSerialGC", "-XX:-UsePerfData",
 		"-Djava.util.logging.SimpleFormatter.format=%5$s%n", // the JDK's default format has two lines
 		"-cp", "lib/*:classes", "com.github.hoistflags.contract.ContractService",
 	}},
-	{name: "browser", command: []string{"node", "service.js"}, remote: true},
+	{name: "browser", command: nodeCommand, remote: true},
 }
 
 // installDir is a directory outside the checkout, with a subdirectory for each SDK.

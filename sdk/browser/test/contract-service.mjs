@@ -91,3 +91,5 @@ for await (const line of createInterface(process.stdin)) {
   }
 }
 await OpenFeature.close();
+// The harness shows this if the process does not exit. Without it, Node itself has hung.
+setTimeout(() => console.error("still running because of", process.getActiveResourcesInfo()), 30_000).unref();

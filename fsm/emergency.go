@@ -2,6 +2,7 @@ package fsm
 
 import (
 	"slices"
+	"strings"
 
 	"github.com/hoistflags/hoist/evaluator"
 	"github.com/hoistflags/hoist/fsm/model"
@@ -36,9 +37,74 @@ func (e *Environment) AllowsInEmergency(c Command) bool {
 	if !ok {
 		return false
 	}
-	t.flag = definitionUnderCuts(put, it.Flag(), t.overrides).WithRanges(it.Flag())
+	t.flag = definitionUnderCuts(StateVersion, put, it.Flag(), t.overrides).WithRanges(it.Flag())
+	for target := range strings.FieldsSeq(put.Cuts) {
+		x := scheduleCutBy(StateVersion, put.Flag, t.overrides, target)
+		if x != nil && !returnsUsers(t.flag, *x, *model.ServeAt(put.Flag, target)) {
+			return false
+		}
+	}
 	return (t.reducesExposureInEmergency(StateVersion) || t.movesUsersToLargestVariant(StateVersion)) &&
 		e.exposedDependent(StateVersion, []*itemEdit{t}) == ""
+}
+
+// allowsOverridesInEmergency reports whether an emergency change may do to the overrides of a flag what the command has done.
+func (d policyDraft) allowsOverridesInEmergency(t *itemEdit) bool {
+	if d.state.version < stateversion.CutsToAnyVariant {
+		return !t.changesOverridesBeyondCuts() || model.Killed(t.overrides)
+	}
+	for _, is := range t.overrides {
+		at := slices.IndexFunc(t.oldOverrides, ownedBy(is.Owner))
+		switch {
+		case at >= 0 && t.isCut && isCutOf(t.oldOverrides[at], is): // also in a killed flag, because the cut outlasts the kill
+			if !returnsUsers(t.flagDefinition(), t.oldOverrides[at], *is.Progress.Cut) {
+				return false
+			}
+		case model.Killed(t.overrides):
+		case at < 0, t.oldOverrides[at] != is && !d.isStopped(t.oldOverrides[at], is):
+			return false
+		}
+	}
+	return model.Killed(t.overrides) || !slices.ContainsFunc(t.oldOverrides, func(was model.Override) bool {
+		return !slices.ContainsFunc(t.overrides, ownedBy(was.Owner)) && !d.isAborted(was)
+	})
+}
+
+// isCutOf reports whether a schedule differs from its earlier state by a new cut.
+func isCutOf(was, is model.Override) bool {
+	return was.Schedule != nil && was.Schedule == is.Schedule && was.Progress.State == is.Progress.State &&
+		was.Effect != nil && is.Progress.Cut != nil && was.Progress.Cut != is.Progress.Cut
+}
+
+// returnsUsers reports whether a cut moves the users of a schedule only to off, to the schedule's other variant, or back to a definition.
+func returnsUsers(f *evaluator.Flag, x model.Override, cut evaluator.Serve) bool {
+	own := model.ServeAt(f, x.Controls)
+	if own == nil {
+		return false
+	}
+	served, defined := flagrule.WeightsOf(x.Effect.Serve), flagrule.WeightsOf(*own)
+	for variant, weight := range flagrule.WeightsOf(cut) {
+		if weight > max(served[variant], defined[variant]) && variant != x.Schedule.Base && !flagrule.HasOffValue(f, variant) {
+			return false
+		}
+	}
+	return true
+}
+
+// isStopped reports whether the command has ended the occurrence that served a config's value, or has paused an experiment.
+func (d policyDraft) isStopped(was, is model.Override) bool {
+	if key, isExperiment := strings.CutPrefix(is.Owner, model.OwnerExperiment); isExperiment {
+		x, _ := d.env.Experiment(key)
+		return x.State == model.ExperimentPaused
+	}
+	return yieldsToHotfix(d.state.version, was) && was.Schedule == is.Schedule && !is.Progress.On && is.Progress.State == was.Progress.State
+}
+
+// isAborted reports whether an override belonged to a rollout that has been aborted.
+func (d policyDraft) isAborted(x model.Override) bool {
+	id, isRollout := rolloutOf(x)
+	r, exists := d.env.Rollout(id)
+	return isRollout && exists && r.Phase == model.PhaseAborted
 }
 
 // emergencyRule returns the rule for emergency changes. Guards and requests keep the stricter rule.

@@ -1,21 +1,18 @@
 package fsm
 
 import (
-	"fmt"
+	"cmp"
 	"slices"
 
 	"github.com/hoistflags/hoist/evaluator"
-	"github.com/hoistflags/hoist/fsm/definitions/merge"
 	"github.com/hoistflags/hoist/fsm/model"
 	"github.com/hoistflags/hoist/fsm/replay/drift"
 )
 
-// This file carries out the cuts of flag files that change no definition. For example, the files disable a flag that an operator has
-// disabled already, and that a window keeps enabled. Apply sees only definitions, so the command must name such a cut. Apply must never
-// reach this file.
+// This file presents the merged flags of flag files and Terraform to [State.UnderOverrides]. Apply must never reach it.
 
-// findCuts fills m.cuts.
-func (m *filesMerger) findCuts(e *Environment, files Content) {
+// findAuthoredFlags fills m.overridden.
+func (m *filesMerger) findAuthoredFlags(e *Environment, files Content) {
 	// An export has only copied the stored value, so it is the base even if the apply overwrites drift.
 	keeping := filesMerger{Options: m.Options}
 	keeping.Force, keeping.Overwrites = false, false
@@ -23,65 +20,66 @@ func (m *filesMerger) findCuts(e *Environment, files Content) {
 		if !e.hasEffects(f.Key) {
 			continue
 		}
-		h := e.historyOf(model.ObjectFlag, f.Key)
-		record, _ := keeping.baseOf(h, fileRecordOf(h.versions))
-		if record == nil || !m.isInScope(h.node) {
-			continue
+		h, authored := e.historyOf(model.ObjectFlag, f.Key), authoredFlag{base: f, edited: f}
+		if record, _ := keeping.baseOf(h, fileRecordOf(h.versions)); record != nil && m.isInScope(h.node) {
+			authored.base = mustDecodeFlag(record)
 		}
-		base := mustDecodeFlag(record)
-		m.cuts[f.Key] = selectOverrides(e.Overrides(f.Key), func(x model.Override) bool {
-			return isCutBetween(x, base, f) && !x.Schedule.Declared() // the files lower a ramp by its levels
-		})
+		m.overridden[f.Key] = authored
 	}
 }
 
-// repeatedCuts returns the schedules that the files cut, and that storing a merged flag would not cut.
-func (m *filesMerger) repeatedCuts(e *Environment, merged *evaluator.Flag) []model.Override {
-	return selectOverrides(m.cuts[merged.Key], func(x model.Override) bool { return !isCutBetween(x, e.storedFlag(merged.Key), merged) })
-}
-
-// uncarriedCut returns why a flag must be left out because its write cannot name a repeated cut, or "".
-func (m *filesMerger) uncarriedCut(e *Environment, merged *evaluator.Flag) string {
-	cuts := m.repeatedCuts(e, merged)
-	// A client with its own record makes the write itself, from the merged definition alone.
-	if len(cuts) == 0 || m.Bases == nil {
-		return ""
+// editOf returns the edit that an apply makes with a merged flag that has overrides.
+func (m *filesMerger) editOf(s *State, e *Environment, merged *evaluator.Flag) flagEdit {
+	authored := m.overridden[merged.Key]
+	if m.isWithheld[nodeName(model.ObjectFlag, merged.Key)] {
+		authored = authored.onlyDisable()
 	}
-	return fmt.Sprintf("that value is stored already, and schedule %[1]s would keep serving more users; "+
-		"to end that, run hoist flag schedule delete %[1]s%[2]s", cuts[0].Schedule.PublicID(), changeOption(e))
+	return s.newFlagEdit(e, e.declaredEdit(authored, merged))
 }
 
-// addRepeatedCuts sets [drift.Item.RepeatedCuts] for the flags that are not withheld.
-func (m *filesMerger) addRepeatedCuts(e *Environment, merged Content) {
+// leaveOutOverridden adds to leftOut the flags whose edits an override would hide or release, and reports whether it has found any.
+func (m *filesMerger) leaveOutOverridden(s *State, e *Environment, merged Content) (hasAdded bool) {
 	for _, f := range merged.Flags {
-		cuts := m.repeatedCuts(e, f)
-		if len(cuts) == 0 {
-			continue
-		}
 		node := nodeName(model.ObjectFlag, f.Key)
-		if m.isWithheld[node] {
+		if !e.hasEffects(f.Key) || m.leftOut[node] != "" {
 			continue
 		}
-		at := slices.IndexFunc(m.items, func(it drift.Item) bool { return it.Node == node })
-		if at < 0 {
-			at, m.items = len(m.items), append(m.items, drift.Item{Node: node})
+		if why := s.whyLeftOut(e, m.editOf(s, e, f).FlagEdit); why != "" {
+			m.leftOut[node], hasAdded = why, true
 		}
-		for _, x := range cuts {
-			path := ifElse(x.Controls == model.TargetEnabled, merge.PathEnabled, servePath(x.Controls))
-			m.items[at].RepeatedCuts = append(m.items[at].RepeatedCuts, path)
+	}
+	return hasAdded
+}
+
+// addNamedPaths sets [drift.Item.NamedPaths].
+func (m *filesMerger) addNamedPaths(s *State, e *Environment, merged Content) {
+	for _, f := range merged.Flags {
+		if !e.hasEffects(f.Key) {
+			continue
+		}
+		edit, node := m.editOf(s, e, f), nodeName(model.ObjectFlag, f.Key)
+		for _, x := range edit.overrides {
+			if outcome, _ := edit.outcomeUnder(x); outcome == needsNoCommand { // leaveOutOverridden has reported the error
+				continue
+			}
+			at := slices.IndexFunc(m.items, func(it drift.Item) bool { return it.Node == node })
+			if at < 0 {
+				at, m.items = len(m.items), append(m.items, drift.Item{Node: node})
+			}
+			m.items[at].NamedPaths = append(m.items[at].NamedPaths, controlledPath(x, f))
 		}
 	}
 }
 
-// WithRepeatedCuts returns the commands of [Diff] with a PutFlag that carries out the repeated cuts of each item of [State.MergeFiles].
-func (s *State) WithRepeatedCuts(e *Environment, commands []Command, items []drift.Item) []Command {
+// WithNamedPaths returns the commands of [Diff], extended so that the named paths of the items of [State.MergeFiles] take effect.
+func (s *State) WithNamedPaths(e *Environment, commands []Command, items []drift.Item) (_ []Command, err error) {
 	for _, it := range items {
-		if len(it.RepeatedCuts) == 0 {
+		if len(it.NamedPaths) == 0 {
 			continue
 		}
 		_, key := it.Object()
-		stored := *e.storedFlag(key)
-		put := PutFlag{Scope: model.Scope{Tenant: e.tenant, Environment: e.key}, Flag: &stored}
+		written := *e.storedFlag(key)
+		put := PutFlag{Scope: model.Scope{Tenant: e.tenant, Environment: e.key}, Flag: &written}
 		at := slices.IndexFunc(commands, func(c Command) bool { return writesFlag(c, key) })
 		if at < 0 {
 			at, commands = len(commands), append(commands, put)
@@ -90,11 +88,12 @@ func (s *State) WithRepeatedCuts(e *Environment, commands []Command, items []dri
 		case PutFlag:
 			put = c
 		case SetEnabled:
-			stored.Enabled = c.Enabled
+			written.Enabled = c.Enabled
 		}
-		commands[at] = s.WithCuts(put, it.RepeatedCuts)
+		extended, hidden := s.UnderOverrides(e, FlagEdit{PutFlag: put, Named: it.NamedPaths, Previous: e.storedFlag(key)})
+		commands, err = slices.Replace(commands, at, at+1, extended...), cmp.Or(err, hidden)
 	}
-	return commands
+	return commands, err
 }
 
 // writesFlag reports whether a command of [Diff] writes the definition of a flag.

@@ -45,7 +45,8 @@ func (s *State) MergeDeclared(e *Environment, edit DeclaredEdit, now int64) ([]b
 		items[i].Overwritten = slices.DeleteFunc(items[i].Overwritten, func(w drift.Write) bool { return w.Revision <= edit.Base.Revision })
 	}
 	items = append(ended, items...)
-	if len(Diff(model.Scope{Tenant: e.tenant, Environment: e.key}, e, merged, false)) == 0 {
+	namesPaths := slices.ContainsFunc(items, func(it drift.Item) bool { return len(it.NamedPaths) > 0 })
+	if !namesPaths && len(Diff(model.Scope{Tenant: e.tenant, Environment: e.key}, e, merged, false)) == 0 {
 		return nil, items
 	}
 	earlierDates := enddate.InRecord(h.current).With(declared.Dates())

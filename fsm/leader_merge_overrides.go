@@ -11,18 +11,53 @@ import (
 	"github.com/hoistflags/hoist/fsm/replay/flagrule"
 )
 
-// This file finds the merged flags that an override of the environment would turn into a release. Their authors see only definitions. See
-// "What a merge may serve" in DESIGN.md. Apply must never reach this file.
+// This file has what flag files, promotions and Terraform share under overrides. Their authors see only definitions. See "Edits under
+// overrides" and "What a merge may serve" in DESIGN.md. Apply must never reach this file.
 
-// gainUnderOverrides returns why a merge must leave out a flag because of such a release, or "".
-func (e *Environment) gainUnderOverrides(merged *evaluator.Flag) string {
-	return cmp.Or(e.gainUnderSchedule(merged), e.gainByEnable(merged))
+// authoredFlag is a flag as its author had it at the last merge, and as the author has it now.
+type authoredFlag struct{ base, edited *evaluator.Flag }
+
+// onlyDisable returns the part of an edit that is written even if the flag is withheld.
+func (a authoredFlag) onlyDisable() authoredFlag {
+	base := *a.edited
+	base.Enabled = base.Enabled || a.base.Enabled
+	return authoredFlag{base: &base, edited: a.edited}
 }
 
-// gainUnderSchedule is gainUnderOverrides for a flag that the merge stores as disabled, although a one-time schedule serves the flag now.
+// declaredEdit returns the edit that writes a merged flag. The previous values are the stored ones, except where the merge has taken a
+// change of the author.
+func (e *Environment) declaredEdit(a authoredFlag, merged *evaluator.Flag) FlagEdit {
+	previous := new(*e.storedFlag(merged.Key))
+	for _, x := range e.Overrides(merged.Key) {
+		switch {
+		case x.Effect == nil, !differsUnder(x, a.base, a.edited), differsUnder(x, a.edited, merged):
+		case x.Controls == model.TargetEnabled:
+			previous.Enabled = a.base.Enabled
+		case merged.Kind == evaluator.KindConfig:
+			previous.Value = a.base.Value
+		default:
+			previous = model.WithServe(previous, x.Controls, *model.ServeAt(a.base, x.Controls))
+		}
+	}
+	return FlagEdit{PutFlag: PutFlag{Scope: model.Scope{Tenant: e.tenant, Environment: e.key}, Flag: merged}, Previous: previous}
+}
+
+// whyLeftOut returns why a merge must leave out a flag, because an override would hide its edit or turn it into a release, or "".
+func (s *State) whyLeftOut(e *Environment, edit FlagEdit) string {
+	commands, err := s.UnderOverrides(e, edit)
+	if err != nil {
+		return hiddenEditText(err)
+	}
+	// The overrides that the write stops release nothing.
+	fe, put := s.newFlagEdit(e, FlagEdit{PutFlag: edit.PutFlag, Others: commands}), commands[len(commands)-1].(PutFlag)
+	overrides := selectOverrides(fe.overrides, func(x model.Override) bool { return !put.Supersedes(x) && !fe.isRemoved(x) })
+	return cmp.Or(e.gainUnderSchedule(edit.Flag, overrides), e.gainByEnable(edit.Flag, overrides))
+}
+
+// gainUnderSchedule is whyLeftOut for a flag that the merge stores as disabled, although a one-time schedule serves the flag now.
 // The author of such an edit prepares a later release, and does not expect that users get it at once.
-func (e *Environment) gainUnderSchedule(merged *evaluator.Flag) string {
-	overrides, stored := e.Overrides(merged.Key), e.storedFlag(merged.Key)
+func (e *Environment) gainUnderSchedule(merged *evaluator.Flag, overrides []model.Override) string {
+	stored := e.storedFlag(merged.Key)
 	at := slices.IndexFunc(overrides, func(x model.Override) bool { return keepsEnabled(x) && x.Schedule.Cron == "" })
 	switch {
 	case at < 0, merged.Enabled:
@@ -42,11 +77,11 @@ func (e *Environment) gainUnderSchedule(merged *evaluator.Flag) string {
 		overrides[at].Schedule.PublicID(), variants[0])
 }
 
-// gainByEnable is gainUnderOverrides for an edit that enables a flag for a new audience, such as the staff, while an override would serve
+// gainByEnable is whyLeftOut for an edit that enables a flag for a new audience, such as the staff, while an override would serve
 // it to further users. An enable without other edits passes, because it is meant to bring back what was served before.
-func (e *Environment) gainByEnable(merged *evaluator.Flag) string {
+func (e *Environment) gainByEnable(merged *evaluator.Flag, overrides []model.Override) string {
 	key, enabled := merged.Key, *e.storedFlag(merged.Key)
-	if enabled.Enabled || !merged.Enabled || slices.ContainsFunc(e.Overrides(key), keepsEnabled) {
+	if enabled.Enabled || !merged.Enabled || slices.ContainsFunc(overrides, keepsEnabled) {
 		return ""
 	}
 	enabled.Enabled = true
@@ -55,7 +90,7 @@ func (e *Environment) gainByEnable(merged *evaluator.Flag) string {
 	}
 	o := mergeOutcome{env: e, merged: map[string]mergedDefinition{nodeName(model.ObjectFlag, key): mergedDefinitionOf(merged)}}
 	authors := recordDefinitions{recordOf: o.result, omitsTargets: true}
-	for _, x := range selectOverrides(e.Overrides(key), servesUnseen) {
+	for _, x := range selectOverrides(overrides, servesUnseen) {
 		if x.Schedule != nil && e.OverrideYieldsTo(x, merged) {
 			continue
 		}

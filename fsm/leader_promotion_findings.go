@@ -19,11 +19,12 @@ import (
 
 // The codes of the findings of a merge.
 const (
-	findingKept      = "kept"
-	findingConflict  = "conflict"
-	findingReverted  = "reverted"
-	findingUnchanged = "nothing-to-promote"
-	findingTooLarge  = "too-large"
+	findingKept       = "kept"
+	findingConflict   = "conflict"
+	findingOverridden = "overridden"
+	findingReverted   = "reverted"
+	findingUnchanged  = "nothing-to-promote"
+	findingTooLarge   = "too-large"
 )
 
 // LeavesOut reports whether a finding with a code names a change of the source that its promotion does not carry.

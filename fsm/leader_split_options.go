@@ -118,10 +118,7 @@ func (e *Environment) keylessVariant(split *evaluator.Split, off string, stored 
 		isRouted = slices.ContainsFunc(e.Routes(), func(r *model.Route) bool { return r.Flag == stored.Key })
 	}
 	was, is := splits.ServedWeights(before), splits.ServedWeights(evaluator.Serve{Split: split})
-	current := before.Variant
-	if before.Split != nil {
-		current = before.Split.Missing
-	}
+	current := keylessVariantOf(before)
 	isEdited := before.Split == nil || !maps.Equal(was, is)
 	switch {
 	case len(is) == 0:
@@ -143,8 +140,18 @@ func (e *Environment) keylessVariant(split *evaluator.Split, off string, stored 
 		return largest
 	case is[off] > 0 && (is[current] == 0 || is[current] < was[current] && !isRouted): // the stable backend of a route keeps them
 		return off
+	case is[current] < was[current] && !model.Killed(e.Overrides(stored.Key)) && e.hasEffects(stored.Key): // a cut of an override
+		return keylessVariantOf(*stored.Default)
 	}
 	return current
+}
+
+// keylessVariantOf returns what a serve gives to callers without a key, or "" for the default in their code.
+func keylessVariantOf(serve evaluator.Serve) string {
+	if serve.Split != nil {
+		return serve.Split.Missing
+	}
+	return serve.Variant
 }
 
 // servedDefault returns what a flag's default serves, without a kill. For a disabled flag that has no split, that is its off variant.

@@ -16,6 +16,7 @@ import (
 // PromotionMerge lists the differing items that a promotion does not simply copy.
 type PromotionMerge struct {
 	Items []verdict.Item `json:"items,omitempty"` // without their definitions once the promotion has ended
+	Cuts  []verdict.Cut  `json:"cuts,omitempty"`
 }
 
 // storedMerge returns the merge of the latest validation, or nil if that was of an equal copy.
@@ -54,7 +55,7 @@ func (ct *changeTransition) loggedMerge(p *promotionPlan) (*verdict.Promotion, e
 	if err != nil { // the usual cause is a key that has expired since, which the hash of a diff ignores
 		return nil, ct.outdatedMergeError()
 	}
-	return &verdict.Promotion{Inputs: logged.Inputs, Items: items, Findings: logged.Findings}, nil
+	return &verdict.Promotion{Inputs: logged.Inputs, Items: items, Cuts: logged.Cuts, Findings: logged.Findings}, nil
 }
 
 func (ct *changeTransition) outdatedMergeError() error {
@@ -93,11 +94,32 @@ func (ct *changeTransition) acceptMerge(p *promotionPlan, logged *verdict.Promot
 			return ct.newError(model.KindInvalid, "the merged definition of %s is invalid; repeat the action", it.Node)
 		}
 	}
-	p.applyMerge(&PromotionMerge{Items: logged.Items})
+	if len(logged.Cuts) > 0 && !promotionsNameCuts(ct.draft.state.version) {
+		return ct.outdatedMergeError()
+	}
+	p.applyMerge(&PromotionMerge{Items: logged.Items, Cuts: logged.Cuts})
 	for _, f := range logged.Findings {
 		p.findings = append(p.findings, Finding{Severity: f.Severity, Code: f.Code, Kind: ItemKind(f.Kind), Key: f.Key, Message: f.Message})
 	}
 	return nil
+}
+
+func promotionsNameCuts(stateVersion int) bool {
+	return stateVersion >= stateversion.CutsToAnyVariant
+}
+
+// cutPromoted cuts and ends the schedules that the merge of a promotion names. The definitions must have been written. merge may be nil.
+func (d scheduleDraft) cutPromoted(merge *PromotionMerge) {
+	if merge == nil {
+		return
+	}
+	for _, named := range merge.Cuts {
+		if t := d.editOf(model.ObjectFlag, named.Flag); t.after != nil {
+			put := PutFlag{Flag: t.flagDefinition(), Cuts: named.Cuts, Ends: named.Ends}
+			d.cutSchedules(put)
+			d.endReplaced(put)
+		}
+	}
 }
 
 // applyMerge drops the steps that a merge omits, and gives the others their merged definitions. merge may be nil.
@@ -173,6 +195,9 @@ func withoutKeys(list, other []string) []string {
 func (p *promotionPlan) hashMerge(h hash.Hash) {
 	if p.merge == nil {
 		return
+	}
+	for _, named := range p.merge.Cuts {
+		h.Write(mustEncode(named))
 	}
 	for _, merged := range p.merge.Items {
 		h.Write(mustEncode(merged))

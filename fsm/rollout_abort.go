@@ -42,13 +42,8 @@ func (d rolloutDraft) abortPartially(c TransitionRollout, old *model.Rollout) er
 	if reason := partialAbortObstacle(old, *c.To); reason != (messageText{}) {
 		return withDetail(forCommand(c, &model.Error{Kind: model.KindConflict, Revision: old.Revision}), reason)
 	}
-	split := *t.overrides[slices.IndexFunc(t.overrides, ownedBy(old.Owner()))].Effect.Serve.Split // a live rollout has an override
-	split.Weights = []evaluator.Weight{{Variant: old.Candidate, Weight: int(*c.To)}, {Variant: old.Stable, Weight: int(model.All - *c.To)}}
-	split.Ranges = evaluator.Reallocate(split.Ranges, split.Weights)
-	split.Missing = old.Stable
-	if old.Split != nil {
-		split.Missing = old.Split.Missing
-	}
+	split := keptSplit(old, t.overrides[slices.IndexFunc(t.overrides, ownedBy(old.Owner()))], // a live rollout has an override
+		[]evaluator.Weight{{Variant: old.Candidate, Weight: int(*c.To)}, {Variant: old.Stable, Weight: int(model.All - *c.To)}})
 	m, err := d.transition(c, model.ActionRequest{Action: c.Action, Reason: c.Reason}, old)
 	if err != nil {
 		return err
@@ -58,8 +53,18 @@ func (d rolloutDraft) abortPartially(c TransitionRollout, old *model.Rollout) er
 		m.Rollout.KeptSalt = split.Salt
 	}
 	d.commit(m)
-	t.complete(c, model.WithServe(t.flagDefinition(), old.Controls, evaluator.Serve{Split: &split}))
+	t.complete(c, model.WithServe(t.flagDefinition(), old.Controls, evaluator.Serve{Split: split}))
 	return nil
+}
+
+// keptSplit returns a split with some weights that continues the one in a rollout's override.
+func keptSplit(r *model.Rollout, x model.Override, weights []evaluator.Weight) *evaluator.Split {
+	split := *x.Effect.Serve.Split
+	split.Weights, split.Ranges, split.Missing = weights, evaluator.Reallocate(split.Ranges, weights), r.Stable
+	if r.Split != nil {
+		split.Missing = r.Split.Missing
+	}
+	return &split
 }
 
 // partialAbortObstacle returns why a rollout cannot end at a weight, or nothing.

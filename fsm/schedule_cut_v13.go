@@ -13,7 +13,7 @@ import (
 func definitionUnderCutsInVersion13(put PutFlag, stored *evaluator.Flag, overrides []model.Override, isEmergency bool) *evaluator.Flag {
 	f := put.Flag
 	for _, target := range strings.Fields(put.Cuts) {
-		x, own := scheduleCutBy(put.Flag, overrides, target), model.ServeAt(stored, target)
+		x, own := scheduleCutInVersion14(put.Flag, overrides, target), model.ServeAt(stored, target)
 		if x == nil || own == nil {
 			continue
 		}

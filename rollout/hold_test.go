@@ -84,7 +84,10 @@ func (tr transcript) command(verb string, n []int) fsm.Command {
 	}
 	switch verb {
 	case "set":
-		return tr.store.State().WithCuts(tr.setDefault(n[0]), []string{"default"})
+		put := tr.setDefault(n[0])
+		env, _ := tr.store.State().Environment(put.Tenant, put.Environment)
+		commands, _ := tr.store.State().UnderOverrides(env, fsm.FlagEdit{PutFlag: put, Named: []string{"default"}})
+		return commands[len(commands)-1]
 	case "disable-rule":
 		return tr.edit("f", func(f *evaluator.Flag) { f.Rules[0].Disabled = true })
 	case "narrow":

@@ -83,7 +83,7 @@ func (s FlagService) Put(ctx context.Context, r *hoistv1.PutFlagRequest) (*hoist
 		if info, ok := connect.CallInfoForHandlerContext(ctx); ok {
 			req.KnowsDisabledRules = knownfields.Has(info.RequestHeader(), knownfields.RuleDisabled)
 		}
-		req.CopiesMissing = r.GetKeepAnonymousTarget()
+		req.CopiesMissing, req.IsMerged = r.GetKeepAnonymousTarget(), r.GetMerged()
 		return s.ops.PutFlagWithEnds(ctx, req, flag.Scope, definition, r.GetTargetEnds())
 	})
 }

@@ -8,6 +8,14 @@ type Promotion struct {
 	Findings []Finding `json:"findings,omitempty"`
 
 	Packed *PackedItems `json:"packed,omitzero"` // replaces Items if they exceed a log entry; since state version 14
+	Cuts   []Cut        `json:"cuts,omitempty"`  // since state version 15
+}
+
+// Cut names the schedules of a flag that a promotion cuts or ends, as the fields of fsm.PutFlag do. Promotions store it.
+type Cut struct {
+	Flag string `json:"flag"`
+	Cuts string `json:"cuts,omitempty"`
+	Ends string `json:"ends,omitempty"`
 }
 
 // PackedItems is a list of items in a form that takes a few bytes for each.

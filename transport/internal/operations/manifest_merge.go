@@ -35,7 +35,9 @@ func (m Manifests) Merge(
 	}
 	merged, items := state.MergeDeclared(env, edit, changereview.CurrentTime(state).UnixMilli())
 	isWritten := map[string]bool{}
+	var named []string
 	for i := range items {
+		named = append(named, items[i].NamedPaths...)
 		isWritten[items[i].Node] = merged != nil
 		items[i].IsEdited = true // the report then names each kept write, instead of counting the items that have any
 	}
@@ -45,6 +47,9 @@ func (m Manifests) Merge(
 		Warnings:  warnings.NewDriftReport(state, env, options, items, isWritten).Warnings(fsm.Content{}),
 		IsDeleted: !exists && len(env.History(edit.Kind, edit.Key)) > 0,
 		Position:  m.Position(state),
+
+		IsOverridden: edit.Kind == model.ObjectFlag && len(env.Overrides(edit.Key)) > 0,
+		NamedPaths:   named,
 	}, nil
 }
 

@@ -25,6 +25,7 @@ type Request struct {
 	KnowsDisabledRules bool // the client knows Rule.Disabled, so a put of a flag without that field enables the rule on purpose
 
 	CopiesMissing bool // a put has the stored `missing` only because it edits a copy; see fsm.Environment.CompleteSplits
+	IsMerged      bool // a put has the result of [Manifests.Merge]
 
 	fingerprint []byte
 	anonymous   bool // no token is required, because the caller has the bootstrap secret
@@ -33,6 +34,8 @@ type Request struct {
 
 	isFromFiles bool // the write is an apply of a manifest
 	prunesFlags bool // that apply deletes the flags that the manifest lacks
+
+	setsDefault bool // the write sets the default of its flag, even if that is unchanged
 
 	resumesPlans bool // see WithResume
 

@@ -33,7 +33,7 @@ func (items Items) SetSplit(
 		f.Default = serve
 		return fsm.PutFlag{Scope: scope, Flag: completeSplits(env, &f, true)}, nil
 	})
-	builder.flagRevision = &revision
+	builder.flagRevision, req.setsDefault = &revision, true
 	return items.write(ctx, req, builder)
 }
 

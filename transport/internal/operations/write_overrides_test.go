@@ -165,6 +165,8 @@ func (tr *editTranscript) perform(verb string, n []int) error {
 		return err
 	case "rollout":
 		tr.apply(payRollout(tr.t, n[0], ""))
+	case "approve-launches":
+		tr.apply(fsm.SetPolicy{Scope: dev, Policy: model.Policy{Rollouts: new(model.RolloutsApproval)}})
 	case "kill":
 		tr.apply(fsm.Kill{Scope: dev, Key: "pay"})
 	case "unkill":
@@ -290,6 +292,10 @@ func TestEditUnderOverride_ACutTakesEffectAndRaisesNothing(t *testing.T) {
 		"by a commit of the drift":   "commit 50; set 20; once 80 1; wait 2; commit 20; serves 20; held 1; resume; commit 20; serves 80",
 		"by a disable of the drift":  "commit 50; disable; enable-window 1 5; wait 2; serves 50; commit-disabled 50; serves 0",
 		"by a disabled definition":   "disable; set 100; enable-at 1; wait 2; serves 100; put-disabled; serves 0",
+		"under a rollout":            "rollout 50; set 0; serves 0",
+		"requested under a rollout":  "rollout 50; request 10; serves 50; apply; serves 10",
+		"of a disabled rollout":      "rollout 50; disable; set 0; enable; serves 0",
+		"under an experiment":        "experiment; set 0; serves 0; set 0",
 		"of a killed flag":           "once 60 1; wait 2; kill; set 20; unkill; serves 20",
 	})
 }
@@ -313,15 +319,15 @@ func TestEditUnderOverride_ARaiseReachesItsUsers(t *testing.T) {
 func TestEditUnderOverride_AHiddenEditFails(t *testing.T) {
 	t.Parallel()
 	runEditTranscripts(t, map[string]string{
-		"off under a rollout":        "rollout 50; set 0 ! hoist rollout abort; serves 50",
-		"requested under a rollout":  "rollout 50; request 0 ! hoist rollout abort; plan 0 4 ! hoist rollout abort",
+		"planned under a rollout":    "rollout 50; plan 0 4 ! hoist rollout abort",
 		"requested before a rollout": "request 0; rollout 50; apply ! hoist rollout abort",
-		"a split under a rollout":    "set 30; rollout 50; set 10 ! hoist rollout abort; serves 50",
-		"under an experiment":        "experiment; set 0 ! experiment; set 10 ! experiment; serves 50",
-		"unless it is disabled":      "rollout 50; disable; set 0",
+		"a raise under a rollout":    "set 30; rollout 50; set 60 ! hoist rollout status; serves 50",
+		"under an experiment":        "experiment; set 60 ! experiment; serves 50",
 		"an overtaken request":       "once 60 1; request 20; wait 2; apply ! hoist flag schedule delete; serves 60",
 		"the stored definition":      "once 60 1; request-stored; wait 2; request-stored ! hoist flag schedule delete; request 0; apply; serves 0",
-		"above a killed flag's cut":  "commit 0; once 60 1; wait 2; set 0; kill; commit 100 ! hoist flag schedule resume; unkill; serves 0",
+		"above a killed flag's cut":  "commit 0; once 60 1; wait 2; set 0; kill; commit 100 ! undo the cut; unkill; serves 0",
+		"the remedy for a raise":     "commit 0; once 60 1; wait 2; set 0; commit 30 ! delete; unschedule; commit 30; serves 30",
+		"above the cut of a ramp":    "commit-ramp 50 -1 100 9; set 10; commit 30 ! by the 10%; commit 10; commit 30; serves 30",
 		"the same, written directly": "once 60 1; put-stored; wait 2; put-stored ! hoist flag schedule delete; put-confirmed; serves 60",
 		"an ambiguous plan":          "window 100 1 5; plan 20 3 ! a cut or a raise; plan 20 6; wait 7; serves 20",
 	})

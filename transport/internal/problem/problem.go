@@ -70,6 +70,7 @@ const (
 	ServesNobody  Code = phrase.CodeServesNobody // an enabled flag serves its off variant to all users
 	OtherControl  Code = "other-control"         // users do not get the control of a draft experiment
 	NoTarget      Code = "no-target"             // a route has no target for a variant
+	StopsLaunch   Code = "stops-launch"          // an edit aborts a rollout or pauses an experiment
 	StopsMatching Code = "stops-matching"        // a clause expects the off variant of another flag, but fails while that flag is killed
 	NotDelivered  Code = "not-delivered"         // a stop may not reach a server, an edge or a proxy
 	ClusterTime   Code = "cluster-time"          // scheduled work runs early or late, because the cluster's time is wrong

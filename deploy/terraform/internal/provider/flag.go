@@ -183,7 +183,7 @@ func readFlag(ctx context.Context, a *api, declared document) (*snapshot, error)
 }
 
 func putFlag(ctx context.Context, a *api, w *write) error {
-	flag, err := evaluator.DecodeFlag(w.merged)
+	flag, err := evaluator.DecodeFlag(w.merge.GetMerged())
 	if err != nil {
 		return err
 	}
@@ -191,11 +191,12 @@ func putFlag(ctx context.Context, a *api, w *write) error {
 		return killedError(flag.Key, "change what the kill serves")
 	}
 	options := w.options()
-	options.Confirmed = w.planned.isTrue(forceField.name)
+	options.Confirmed, options.NamedPaths = w.planned.isTrue(forceField.name), w.merge.GetNamedPaths()
 	options.KeepPlans = new(false) // like an apply of flag files, it holds the plans of a flag whose rule it removes
 	done, err := a.flags.Put(ctx, &hoistv1.PutFlagRequest{
 		Environment: w.planned.text("environment"),
 		Flag:        wire.EncodeFlag(flag),
+		Merged:      w.merge.GetIsOverridden(),
 		Write:       options,
 	})
 	if err != nil {

@@ -55,8 +55,8 @@ func (r *objectResource) putMerged(ctx context.Context, w *write) error {
 			w.warnings = append(w.warnings, warning.GetMessage())
 		}
 	}
-	w.merged = merged.GetMerged()
-	if len(w.merged) > 0 { // beside a conflict, this is a disable, which must not wait for it
+	w.merge = merged
+	if len(merged.GetMerged()) > 0 { // beside a conflict, this is a disable, which must not wait for it
 		if err := r.put(ctx, r.api, w); err != nil {
 			return err
 		}

@@ -36,7 +36,7 @@ type objectType struct {
 	// read returns the object with the identity in declared, or nil if it does not exist.
 	read func(ctx context.Context, a *api, declared document) (*snapshot, error)
 	// put creates the object if w.current is nil, and otherwise updates it. It must honor w.dryRun. A type with decodeItem writes
-	// w.merged instead of w.planned.
+	// w.merge instead of w.planned.
 	put    func(ctx context.Context, a *api, w *write) error
 	remove func(ctx context.Context, a *api, w *write) error
 }
@@ -89,7 +89,7 @@ type write struct {
 	current        *snapshot // nil for a creation
 	dryRun         bool
 	changeTitle    string
-	merged         []byte // of a flag or segment: the JSON of the definition to write
+	merge          *hoistv1.MergeResponse // of a flag or segment: the definition to write
 
 	// Results.
 	outputs  document // values that the server chose; if it is set, a creation has taken effect even if the write failed

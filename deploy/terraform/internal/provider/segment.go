@@ -72,7 +72,7 @@ func readSegment(ctx context.Context, a *api, declared document) (*snapshot, err
 }
 
 func putSegment(ctx context.Context, a *api, w *write) error {
-	segment, err := evaluator.DecodeSegment(w.merged)
+	segment, err := evaluator.DecodeSegment(w.merge.GetMerged())
 	if err != nil {
 		return err
 	}

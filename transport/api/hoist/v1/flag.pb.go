@@ -1942,10 +1942,12 @@ type PutFlagRequest struct {
 	TargetEnds []*TargetEnd `protobuf:"bytes,3,rep,name=target_ends,json=targetEnds,proto3" json:"target_ends,omitempty"`
 	// Set it if the flag is an edited copy of the stored one. If the write changes the percentages of the default and leaves the split's
 	// `missing` unchanged, the server then chooses `missing` as if it were omitted.
-	KeepAnonymousTarget bool          `protobuf:"varint,4,opt,name=keep_anonymous_target,json=keepAnonymousTarget,proto3" json:"keep_anonymous_target,omitempty"`
-	Write               *WriteOptions `protobuf:"bytes,15,opt,name=write,proto3" json:"write,omitempty"`
-	unknownFields       protoimpl.UnknownFields
-	sizeCache           protoimpl.SizeCache
+	KeepAnonymousTarget bool `protobuf:"varint,4,opt,name=keep_anonymous_target,json=keepAnonymousTarget,proto3" json:"keep_anonymous_target,omitempty"`
+	// Set it if the flag is a result of ManifestService.Merge. A raise is then no cut of a schedule or a rollout that serves more users.
+	Merged        bool          `protobuf:"varint,5,opt,name=merged,proto3" json:"merged,omitempty"`
+	Write         *WriteOptions `protobuf:"bytes,15,opt,name=write,proto3" json:"write,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
 }
 
 func (x *PutFlagRequest) Reset() {
@@ -2002,6 +2004,13 @@ func (x *PutFlagRequest) GetTargetEnds() []*TargetEnd {
 func (x *PutFlagRequest) GetKeepAnonymousTarget() bool {
 	if x != nil {
 		return x.KeepAnonymousTarget
+	}
+	return false
+}
+
+func (x *PutFlagRequest) GetMerged() bool {
+	if x != nil {
+		return x.Merged
 	}
 	return false
 }
@@ -3515,13 +3524,14 @@ const file_hoist_v1_flag_proto_rawDesc = "" +
 	"\x0fGetFlagResponse\x12)\n" +
 	"\x05state\x18\x01 \x01(\v2\x13.hoist.v1.FlagStateR\x05state\x122\n" +
 	"\btimeline\x18\x02 \x01(\v2\x16.hoist.v1.FlagTimelineR\btimeline\x12.\n" +
-	"\bposition\x18\x0f \x01(\v2\x12.hoist.v1.PositionR\bposition\"\xee\x01\n" +
+	"\bposition\x18\x0f \x01(\v2\x12.hoist.v1.PositionR\bposition\"\x86\x02\n" +
 	"\x0ePutFlagRequest\x12 \n" +
 	"\venvironment\x18\x01 \x01(\tR\venvironment\x12\"\n" +
 	"\x04flag\x18\x02 \x01(\v2\x0e.hoist.v1.FlagR\x04flag\x124\n" +
 	"\vtarget_ends\x18\x03 \x03(\v2\x13.hoist.v1.TargetEndR\n" +
 	"targetEnds\x122\n" +
-	"\x15keep_anonymous_target\x18\x04 \x01(\bR\x13keepAnonymousTarget\x12,\n" +
+	"\x15keep_anonymous_target\x18\x04 \x01(\bR\x13keepAnonymousTarget\x12\x16\n" +
+	"\x06merged\x18\x05 \x01(\bR\x06merged\x12,\n" +
 	"\x05write\x18\x0f \x01(\v2\x16.hoist.v1.WriteOptionsR\x05write\"I\n" +
 	"\tTargetEnd\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12*\n" +

@@ -85,7 +85,10 @@ func lowersTreatments(x *model.Experiment, written evaluator.Serve) bool {
 
 // stopOf returns the command that stops a rollout or an experiment for an edit that lowers it, or nil if the write cannot have one.
 func (fe flagEdit) stopOf(x model.Override) Command {
-	if fe.isFixed || fe.isPromoted || fe.Then != nil {
+	switch {
+	case fe.isFixed, fe.isPromoted, fe.Then != nil:
+		return nil
+	case fe.stored.Enabled && !fe.Flag.Enabled && !fe.changes(x): // the policy must not reject a disable because of an abort
 		return nil
 	}
 	reason := "an edit of the flag has lowered it"

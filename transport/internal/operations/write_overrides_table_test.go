@@ -1,6 +1,7 @@
 package operations_test
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"slices"
@@ -25,6 +26,7 @@ type overrideStory struct {
 	*editTranscript
 	write    func(*overrideStory, *evaluator.Flag) error
 	applied  *hoistv1.MergeRequest // the state of Terraform
+	rule     string                // if set, the values are those of this rule, which matches all users
 	findings []fsm.Finding         // of the last promotion
 }
 
@@ -74,7 +76,7 @@ func TestEditUnderOverride_EveryWayToWrite(t *testing.T) {
 		{story: "old; rollout; on=10", direct: "on=10, on=10", declared: abortTo10},
 		{story: "old; rollout; off", direct: "off, off", except: byWay{"promotion": "hoist rollout abort ! on=50, on=50"}},
 		{story: "old; rollout; old", direct: "old, old", declared: "on=50, on=50", except: byWay{"REST": "on=50, on=50"}},
-		{story: "old; rollout; on=80", direct: "controls its default ! on=50, on=50"},
+		{story: "old; rollout; on=80", direct: "controls its ! on=50, on=50"},
 
 		{story: "old; experiment; old", direct: "old, old", declared: "on=50, on=50", except: byWay{"REST": "on=50, on=50"}},
 		{story: "old; experiment; on=10", direct: "old, old", declared: "experiment ! on=50, on=50"},
@@ -88,9 +90,15 @@ func TestEditUnderOverride_EveryWayToWrite(t *testing.T) {
 			if exception, ok := c.except[way]; ok {
 				expected = exception
 			}
-			t.Run(c.story+"/"+way, func(t *testing.T) {
-				synctest.Test(t, func(t *testing.T) { newOverrideStory(t, fsm.StateVersion, write).check(c.story, expected) })
-			})
+			for _, rule := range []string{"", "all"} {
+				t.Run(c.story+"/"+way+"/"+cmp.Or(rule, "default"), func(t *testing.T) {
+					synctest.Test(t, func(t *testing.T) {
+						s := newOverrideStory(t, fsm.StateVersion, write)
+						s.rule = rule
+						s.check(c.story, expected)
+					})
+				})
+			}
 		}
 	}
 }
@@ -243,7 +251,8 @@ func (s *overrideStory) play(story string) (err error) {
 
 // startOverride reports whether a step is the name of an override, which is then in effect. A window ends in the fifth hour.
 func (s *overrideStory) startOverride(step string) bool {
-	x := &model.Schedule{Flag: "pay", Action: model.ActionValue, Variant: "on", Start: model.Instant(s.hour(1).UnixMilli())}
+	x := &model.Schedule{Flag: "pay", Rule: s.rule, Action: model.ActionValue, Variant: "on", Start: model.Instant(s.hour(1).UnixMilli())}
+	controls := x.RolloutTarget()
 	switch step {
 	case "window":
 		x.End = model.Instant(s.hour(5).UnixMilli())
@@ -252,14 +261,16 @@ func (s *overrideStory) startOverride(step string) bool {
 	case "launch":
 		x.Action, x.Base, x.Weight = model.ActionPercentage, "old", 60_000
 	case "enable":
-		x.Action, x.Variant = model.ActionEnable, ""
+		x.Action, x.Rule, x.Variant = model.ActionEnable, "", ""
 	case "rollout":
-		s.apply(payRollout(s.t, 50, ""))
+		start := payRollout(s.t, 50, "")
+		start.Plan.Controls = controls
+		s.apply(start)
 		return true
 	case "experiment":
 		s.putButtonExperiment(dev) // for its metric
 		trial := buttonExperiment(dev, "trial")
-		trial.Plan.Flag, trial.Plan.Arms[0].Variant = "pay", "old"
+		trial.Plan.Flag, trial.Plan.Controls, trial.Plan.Arms[0].Variant = "pay", controls, "old"
 		s.apply(trial)
 		s.apply(fsm.TransitionExperiment{Scope: dev, Key: "trial", Action: model.ExperimentStart})
 		return true
@@ -288,6 +299,9 @@ func (s *overrideStory) flagWith(value string) *evaluator.Flag {
 	default:
 		flag.Default = &evaluator.Serve{Split: &evaluator.Split{
 			Weights: []evaluator.Weight{{Variant: "on", Weight: 1000 * percent["on"]}, {Variant: "old", Weight: 1000 * percent["old"]}}}}
+	}
+	if s.rule != "" {
+		flag.Rules, flag.Default = []evaluator.Rule{{ID: s.rule, Then: *flag.Default}}, &evaluator.Serve{Variant: "off"}
 	}
 	return flag
 }
@@ -326,7 +340,7 @@ func (s *overrideStory) put(flag *evaluator.Flag, options *writeOptions) (*hoist
 }
 
 func (s *overrideStory) writeByCommand(flag *evaluator.Flag) error {
-	_, err := s.put(flag, &writeOptions{NamedPaths: []string{"default", "enabled", "value/field"}})
+	_, err := s.put(flag, &writeOptions{NamedPaths: []string{"default", "rules/all", "enabled", "value/field"}})
 	return err
 }
 
@@ -336,7 +350,7 @@ func (s *overrideStory) writeByREST(flag *evaluator.Flag) error {
 }
 
 func (s *overrideStory) writeByRequest(flag *evaluator.Flag) error {
-	receipt, err := s.put(flag, &writeOptions{ChangeTitle: "edit", NamedPaths: []string{"default", "enabled", "value"}})
+	receipt, err := s.put(flag, &writeOptions{ChangeTitle: "edit", NamedPaths: []string{"default", "rules/all", "enabled", "value"}})
 	if err == nil {
 		s.moveChange(s.admin, receipt.GetChangeId(), fsm.ChangeActionApply)
 	}

@@ -93,7 +93,7 @@ func (tr *editTranscript) perform(verb string, n []int) error {
 	case "put-disabled":
 		flag := tr.storedFlag(dev, "pay")
 		flag.Enabled = false
-		_, err := tr.tryPut(dev, flag, &writeOptions{NamedPaths: []string{"enabled"}})
+		_, err := tr.tryPut(dev, flag, &writeOptions{NamedPaths: []string{"enabled", "default"}})
 		return err
 	case "commit":
 		return tr.commit(manifestOfFlags(tr.payAt(n[0])))
@@ -294,6 +294,7 @@ func TestEditUnderOverride_ACutTakesEffectAndRaisesNothing(t *testing.T) {
 		"by a disabled definition":   "disable; set 100; enable-at 1; wait 2; serves 100; put-disabled; serves 0",
 		"under a rollout":            "rollout 50; set 0; serves 0",
 		"requested under a rollout":  "rollout 50; request 10; serves 50; apply; serves 10",
+		"with a disable":             "rollout 50; approve-launches; put-disabled; serves 0",
 		"of a disabled rollout":      "rollout 50; disable; set 0; enable; serves 0",
 		"under an experiment":        "experiment; set 0; serves 0; set 0",
 		"of a killed flag":           "once 60 1; wait 2; kill; set 20; unkill; serves 20",

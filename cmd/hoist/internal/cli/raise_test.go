@@ -94,7 +94,8 @@ func TestFlagSet_KeepsTheUsersOfAnAbortedRollout(t *testing.T) {
 	before := servedUsers()
 	const raise = "flag set beta --split on=60% --change More"
 	p.complete(p.advice(raise, "try: hoist (rollout status .*)"))
-	p.followHint("flag set beta --split on=20% --change Less", "rollout abort")
+	p.complete("flag set beta --split on=20% --change Less -e production")
+	require.NotEqual(t, before, servedUsers())
 
 	p.complete("flag set beta --split on=40% --change Again -e production")
 	require.Equal(t, before, servedUsers())

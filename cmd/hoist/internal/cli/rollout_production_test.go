@@ -75,7 +75,8 @@ func TestRolloutHints_WorkAsPrintedInProduction(t *testing.T) {
 
 	start += "--no-analysis"
 	for _, conflict := range []string{
-		"flag set beta --split on=5% --change Now", "rollout start beta --variant off --change Back", "rollout retry beta --change Again",
+		"flag set beta --default off --start-at +1d --change Later", "rollout start beta --variant off --change Back",
+		"rollout retry beta --change Again",
 	} {
 		p.followHint(conflict, "rollout abort")
 		p.requireServed("off")

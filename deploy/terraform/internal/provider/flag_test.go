@@ -5,6 +5,7 @@ import (
 	"regexp"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/require"
 )
@@ -123,6 +124,26 @@ func TestFlag_InUseNeedsForceDestroy(t *testing.T) {
 	w.replaceInConfig(`off         = "red"`, "off = \"red\"\nforce_destroy = true")
 	w.apply()
 	w.apply("-replace=hoist_flag.color")
+}
+
+func TestFlag_CutsAWindowOnlyByALowerValue(t *testing.T) {
+	w := newWorkspace(t)
+	w.writeConfig(rolloutFlagsConfig)
+	w.apply()
+	w.runCLI("flag", "schedule", "create", "color", "--value", "green", "--at", "+3s", "--until", "+1h")
+	served := func() string { return w.runCLI("eval", "color", "--user", "ann") }
+	require.Eventually(t, func() bool { return strings.Contains(served(), "green") }, time.Minute, 100*time.Millisecond)
+
+	w.replaceInConfig(`jsonencode("red")`, `jsonencode("blue")`)
+	w.apply()
+	require.Contains(t, served(), "green")
+
+	w.runCLI("flag", "set", "color", "--default", "red")
+	w.runCLI("flag", "schedule", "resume", regexp.MustCompile(`\bs\d+\b`).FindString(w.runCLI("flag", "schedule", "list")))
+	require.Contains(t, served(), "green")
+	w.replaceInConfig(`jsonencode("blue")`, `jsonencode("red")`) // which is stored already
+	w.apply()
+	require.Contains(t, served(), "red")
 }
 
 func TestFlag_KeepsLiveAndCompletedRollouts(t *testing.T) {

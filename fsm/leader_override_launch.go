@@ -122,10 +122,10 @@ func (fe flagEdit) canAbortTo(x model.Override) bool {
 	return partialAbortObstacle(r, model.Percent(weightAt(fe.Flag, x.Controls, r.Candidate))) == messageText{}
 }
 
-// abortNeedsApproval reports whether the policy requires a request for an abort to a percentage, even without protection.
+// abortNeedsApproval reports whether the policy requires a request for an abort to a percentage.
 func (fe flagEdit) abortNeedsApproval() bool {
 	g, _ := fe.state.Governance(fe.env.tenant, fe.env.key)
-	return g.Rollouts != model.RolloutsDirect
+	return g.Protected || g.Rollouts != model.RolloutsDirect
 }
 
 // isOnlyStop reports whether the command that stops a launch can replace the whole write.
@@ -175,6 +175,6 @@ func (fe flagEdit) controlledError(x model.Override) error {
 		return fe.hiddenError(x, detail, "to return its users to the flag's definition", command)
 	}
 	to := model.Percent(weightAt(fe.Flag, x.Controls, r.Candidate))
-	option := ifElse(fe.abortNeedsApproval(), " --change TITLE", changeOption(fe.env))
+	option := ifElse(fe.abortNeedsApproval(), " --change TITLE", "")
 	return fe.hiddenError(x, detail, "to end it at that percentage", fmt.Sprintf("%s --to %s%s", command, to, option))
 }

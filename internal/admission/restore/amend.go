@@ -95,7 +95,7 @@ func withAllHolds(s *fsm.State) (_ *fsm.State, err error) {
 	return s, nil
 }
 
-// freeze returns the command that freezes a restored state for the cause. It delays ends too, because nobody has reviewed them yet.
+// freeze returns the command that freezes a restored state for the cause. It delays ends too, because they have not been reviewed yet.
 func (c Cause) freeze(restored *fsm.State) fsm.Command {
 	return fsm.Freeze{Of: model.OfCluster, Reason: c.description, DelaysEnds: canPassEnds(restored)}
 }

@@ -81,9 +81,11 @@ type planner struct {
 // addTimelines adds the planned timeline, and one in which operators promote the rollouts that wait for them.
 func (p *planner) addTimelines(pending *pending, before, after *fsm.Environment, request *fsm.Change) {
 	scenario := slices.DeleteFunc(slices.Clone(pending.contingencies), func(c contingency) bool {
-		return c.owner != ownerFreeze &&
-			(c.owner != model.OwnerKill || !model.Killed(before.Overrides(c.flag)) || !model.Killed(after.Overrides(c.flag)))
+		return c.owner != model.OwnerKill || !model.Killed(before.Overrides(c.flag)) || !model.Killed(after.Overrides(c.flag))
 	})
+	if len(before.Freezes()) > 0 { // any freeze can end at once, so an approval must cover the planned times
+		scenario = append(scenario, contingency{owner: ownerFreeze})
+	}
 	t := p.future.timelineOf(pending, scenario)
 	if p.addTimeline(t); p.isPartial {
 		return

@@ -9,6 +9,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/hoistflags/hoist/fsm"
+	"github.com/hoistflags/hoist/fsm/model"
 	"github.com/hoistflags/hoist/internal/explain/effect"
 	"github.com/hoistflags/hoist/internal/leader/coverage"
 	"github.com/hoistflags/hoist/internal/testsupport/proptest"
@@ -96,4 +97,22 @@ func TestRows_AreTheSameWithSharedForks(t *testing.T) {
 		compared += len(want)
 	}
 	require.Greater(t, compared, 20)
+}
+
+func TestApproval_OutlastsAFreezeWithAnEnd(t *testing.T) {
+	for name, endsEarly := range map[string]bool{"the start time passes": false, "the freeze ends early": true} {
+		t.Run(name, func(t *testing.T) {
+			n := newNode(t)
+			n.write(flag("ramp", true, "1"), fsm.Freeze{Scope: dev, Reason: "holiday", For: model.Duration(monday.Sub(today).Milliseconds())})
+			id := n.approved(friday, flag("ramp", true, "100"))
+			n.now = friday.Add(time.Hour)
+			if endsEarly {
+				n.write(fsm.Unfreeze{Scope: dev})
+			}
+			require.Empty(t, n.effect(id).Uncovered())
+			n.now = monday.Add(time.Hour)
+			n.write(flag("other", true, "1")) // it ends the expired freeze
+			n.mustRun(id)
+		})
+	}
 }

@@ -153,23 +153,21 @@ type simulatedCluster struct {
 // loopStreamAge outlasts every scenario. A stream ends at a time that no seed controls, and reconnecting can exceed loopDelivery.
 const loopStreamAge = 365 * 24 * time.Hour
 
-func startSimulatedCluster(t *testing.T, version int, metricSource *application) *simulatedCluster {
-	store, logger := fsm.NewStore(), slog.New(slog.DiscardHandler)
+// startSimulatedServer starts a cluster without the edge and the SDK.
+func startSimulatedServer(t *testing.T, version int, sources rollout.Sources) *simulatedCluster {
+	store := fsm.NewStore()
 	c := &simulatedCluster{t: t, log: &memoryLog{store: store}}
 	c.proposeAsSystem(fsm.BootstrapCommands("server", "cluster", "epoch")[0])
 	c.proposeAsSystem(fsm.RaiseVersion{Version: version})
 	configured, err := readIntegrations("", "")
 	require.NoError(t, err)
-	sources := providers.Open(metricSource)
-	sources.Prometheus = metricSource
 	intake := &events{store: store, Collector: collector.New(collector.Config{Store: store, Cluster: c.log})}
 	c.api, err = transport.NewCore(transport.Config{
 		Store: store, Node: c.log, Calendars: calendars{}, Plans: simulatedPlans{plans{configured}, sources},
 		Judge: experimentAnalyzer{configured}, Events: intake, Admin: singleServer{}, NoPreview: true, StreamAge: loopStreamAge,
 	})
 	require.NoError(t, err)
-	var upstream *http.Client
-	c.edgeLink, upstream = c.serveInMemory(c.api)
+	t.Cleanup(func() { require.NoError(t, c.api.Close()) })
 	controller := &rollout.Controller{
 		Store:    store,
 		Cluster:  c.log,
@@ -182,7 +180,15 @@ func startSimulatedCluster(t *testing.T, version int, metricSource *application)
 	running.Go(func() { controller.Run(t.Context()) })
 	running.Go(func() { intake.Run(t.Context()) })
 	t.Cleanup(running.Wait)
+	return c
+}
 
+func startSimulatedCluster(t *testing.T, version int, metricSource *application) *simulatedCluster {
+	sources, logger := providers.Open(metricSource), slog.New(slog.DiscardHandler)
+	sources.Prometheus = metricSource
+	c := startSimulatedServer(t, version, sources)
+	var upstream *http.Client
+	c.edgeLink, upstream = c.serveInMemory(c.api)
 	replica, err := client.OpenReplica(client.ReplicaConfig{
 		Addresses: []string{"http://localhost"}, HTTPClient: upstream, Environment: "dev", ReportUse: true, Edge: true, Instance: "edge",
 		Token: c.createToken("edge", model.Grant{Kind: model.TokenEdge, Environments: []string{"dev"}}), Application: "hoist-edge",

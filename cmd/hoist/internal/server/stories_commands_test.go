@@ -13,6 +13,7 @@ var (
 	openedRequest  = regexp.MustCompile(`change request ([0-9a-f-]{36})[^\n]*\n(?s:.*)hoist change approve`)
 	createdPlan    = regexp.MustCompile(`(?m)^(?:change request|schedule|promotion|rollout) ([0-9a-f-]{36}|s\d+|[a-z]+-\d+)\b`)
 	printedCommand = regexp.MustCompile(`\bhoist ((?:flag|rollout|change|promotion|segment|env|guard|export|apply) .*?)(?:[,;:] | \(|$)`)
+	stalePromotion = regexp.MustCompile(`promotion ([0-9a-f-]{36}).* will fail`)
 	bridgeOption   = regexp.MustCompile(` --(?:addr|token|timeout) [^\s,;]+`)
 	shellWord      = regexp.MustCompile(`'[^']*'|"[^"]*"|\S+`)
 	placeholder    = regexp.MustCompile(`^[A-Z]{2,}$`)
@@ -24,7 +25,7 @@ type commandResult struct {
 	isDone  bool   // the exit code is 0
 	request string // the ID of a request that awaits approval
 	output  string
-	stderr  string
+	advice  string // the output of the last command, if several have run
 }
 
 // run runs a command, lets the controller react, and observes the result.
@@ -38,7 +39,7 @@ func (s *story) run(token string, args ...string) commandResult {
 	got := s.runCommand(token, args...)
 	s.advanceTime(200 * time.Millisecond)
 	s.observe()
-	result := commandResult{args: args, isDone: got.Code == 0, output: got.Stdout + got.Stderr, stderr: got.Stderr}
+	result := commandResult{args: args, isDone: got.Code == 0, output: got.Stdout + got.Stderr, advice: got.Stdout + got.Stderr}
 	if match := openedRequest.FindStringSubmatch(result.output); match != nil {
 		result.request = match[1]
 	}
@@ -48,6 +49,11 @@ func (s *story) run(token string, args ...string) commandResult {
 	for line := range strings.Lines(got.Stderr) {
 		if strings.Contains(line, "to resume it") {
 			s.resumes = append(s.resumes, s.parseCommands(line)...)
+		}
+		if match := stalePromotion.FindStringSubmatch(line); match != nil && !strings.Contains(line, "frozen") {
+			if _, p := s.findPlan(match[1]); p != nil {
+				p.promise = ""
+			}
 		}
 	}
 	return result
@@ -67,14 +73,14 @@ func (s *story) runAndApprove(token string, args ...string) commandResult {
 	if last.isDone && !slices.Contains(args, "--auto-apply") && !slices.Contains(args, "--start-at") {
 		last = s.run(token, "change", "apply", result.request)
 	}
-	result.isDone, result.output, result.stderr = last.isDone, result.output+last.output, last.stderr
+	result.isDone, result.output, result.advice = last.isDone, result.output+last.output, last.advice
 	return result
 }
 
 // approve approves a request, and applies it by hand if a freeze keeps it from being applied automatically.
 func (s *story) approve(id string) commandResult {
 	result := s.run(s.approver, "change", "approve", id)
-	if !result.isDone && strings.Contains(result.stderr, "try: hoist change apply") {
+	if !result.isDone && strings.Contains(result.advice, "try: hoist change apply") {
 		return s.run(s.ann, "change", "apply", id)
 	}
 	return result
@@ -108,7 +114,7 @@ func (s *story) parseCommands(line string) (commands [][]string) {
 			}
 		}
 		isRead := slices.ContainsFunc(args[:min(3, len(args))], func(word string) bool {
-			return slices.Contains([]string{"get", "list", "watch", "diff", "explain", "history", "drift"}, word)
+			return slices.Contains([]string{"get", "list", "watch", "diff", "explain", "history", "drift", "validate", "status"}, word)
 		})
 		if !isRead && !slices.ContainsFunc(args, placeholder.MatchString) {
 			commands = append(commands, args)
@@ -119,8 +125,11 @@ func (s *story) parseCommands(line string) (commands [][]string) {
 
 // findRemedies returns the commands that a rejection suggests.
 func (s *story) findRemedies(rejected commandResult) (remedies [][]string) {
-	for line := range strings.Lines(rejected.stderr) {
+	for line := range strings.Lines(rejected.advice) {
 		if strings.Contains(line, "drift is kept") || strings.Contains(line, "to resume it") { // they concern other writes
+			continue
+		}
+		if strings.Contains(line, "after a newer write") && !strings.Contains(rejected.advice, "was changed by") {
 			continue
 		}
 		remedies = append(remedies, s.parseCommands(line)...)
@@ -157,7 +166,9 @@ func (s *story) followRemedies(flag string, level int, rejected commandResult, r
 	const maxRemedies = 4
 	highest, result := max(level, s.level(flag)), rejected
 	for round := 0; !result.isDone; round++ {
-		remedies := s.findRemedies(result)
+		remedies := slices.DeleteFunc(s.findRemedies(result), func(remedy []string) bool {
+			return level < 100 && slices.Contains(remedy, "promote") // it is offered for adding users, and a rollout's next step is 100 %
+		})
 		if len(remedies) == 0 {
 			return // the advice needs a decision
 		}
@@ -175,7 +186,10 @@ func (s *story) followRemedies(flag string, level int, rejected commandResult, r
 			continue
 		}
 		if !s.runRemedy(remedy) {
-			s.breakRule(remedyWorks, "the remedy fails")
+			if !s.isFrozen() {
+				s.breakRule(remedyWorks, "the remedy fails")
+			}
+			return
 		}
 		if wasFrozen && !s.isFrozen() || s.isMasked(flag) { // the result depends on more than the remedy
 			return

@@ -23,7 +23,7 @@ func (s *story) commitRaise(flag string) {
 		return
 	}
 	level, before := s.pickLevelAbove(flag, s.levelInFiles(flag)), s.served.flags[flag]
-	wasQuiet, isOnlyEdit := s.isQuiet(flag), len(s.files.unapplied) == 0
+	wasQuiet, wasDrifted, isOnlyEdit := s.isQuiet(flag), s.flags[flag].hasDrift, len(s.files.unapplied) == 0
 	edit := func() commandResult { return s.commitLevel(flag, level) }
 	switch result := edit(); {
 	case !isOnlyEdit || result.request != "":
@@ -34,7 +34,11 @@ func (s *story) commitRaise(flag string) {
 	case result.isDone && level > before.level:
 		s.checkRaise(flag, level, before, wasQuiet)
 	case result.isDone && s.level(flag) < before.level:
-		s.breakRule(raiseWorks, "a raise in the files has lowered %s", flag)
+		rule := raiseWorks
+		if wasDrifted {
+			rule = mergedRaiseIsNoCut
+		}
+		s.breakRule(rule, "a raise in the files has lowered %s", flag)
 	case !result.isDone && level > before.level:
 		s.followRemedies(flag, level, result, edit)
 	}
@@ -45,7 +49,7 @@ func (s *story) commitOtherRaise(flag string) {
 	if s.isProtected {
 		s.freeze("")
 	}
-	s.commitRaise(splitFlags[(slices.Index(splitFlags, flag)+1)%len(splitFlags)])
+	s.commitRaise(otherSplitFlag(flag))
 }
 
 func (s *story) commitCut(flag string) {
@@ -58,9 +62,12 @@ func (s *story) commitCut(flag string) {
 	}
 	level := s.pickLevelBelow(flag, s.levelInFiles(flag))
 	isCut := level < s.lowestLevelInFiles(flag) && level < s.level(flag)
+	wasDrifted := s.flags[flag].hasDrift
 	s.flags[flag].hasUnseenCut = false
 	result := s.commitLevel(flag, level)
-	switch mayWait := s.isPromoted && s.isFrozen() || s.isProtected && !s.isBaseOff(flag); {
+	// A move to another variant than the off variant can need an approval, or conflict with drift.
+	mayWait := !s.isBaseOff(flag) && (s.isProtected || wasDrifted) || s.isPromoted && s.isFrozen()
+	switch {
 	case !isCut || s.isMasked(flag):
 	case s.level(flag) == level:
 		s.noteCut(flag, level)
@@ -99,11 +106,44 @@ func (s *story) commitDisable(flag string) {
 	}
 }
 
+// commitSwap disables a flag and raises another in one commit. A freeze makes a protected environment wait for an approval.
+func (s *story) commitSwap(flag string) {
+	other := otherSplitFlag(flag)
+	if s.isPromoted || len(s.files.unapplied) > 0 || !s.isQuiet(flag) || !s.isQuiet(other) || !s.files.isEnabled(flag) ||
+		s.flags[other].hasDrift || s.level(other) == 100 || s.served.flags[flag].countUsers() == 0 {
+		return
+	}
+	level := s.pickLevelAbove(other, s.level(other))
+	s.noteComingMask(flag)
+	s.markUnapplied(other)
+	s.setLevelInFiles(other, level)
+	s.files.findFlag(flag)["enabled"] = false
+	result := s.publishFiles(flag, fmt.Sprintf("disable %s, and %s to %d %%", flag, other, level))
+	if s.isMasked(flag) != (s.level(other) == level) {
+		s.breakRule(swapStaysWhole, "half of the commit is served")
+	}
+	if s.isMasked(flag) {
+		return
+	}
+	kills := slices.DeleteFunc(s.findRemedies(result), func(remedy []string) bool { return !slices.Contains(remedy, "kill") })
+	if result.isDone || len(kills) == 0 {
+		s.breakRule(swapStaysWhole, "the disable waits, but the run does not fail with a kill command")
+		return
+	}
+	s.addNote("# the remedy:")
+	s.maskFlag(flag, kills[0]...)
+}
+
+func otherSplitFlag(flag string) string {
+	return splitFlags[(slices.Index(splitFlags, flag)+1)%len(splitFlags)]
+}
+
 func (s *story) planPromotion(flag string, p *plannedStep) {
 	if p.level <= s.levelInFiles(flag) {
 		return
 	}
-	isPromised := s.isQuiet(flag) && s.level(flag) == s.levelInFiles(flag) && !s.flags[flag].hasTarget && len(s.flags[flag].plans) == 0
+	isPromised := s.isQuiet(flag) && s.level(flag) == s.levelInFiles(flag) && !s.flags[flag].hasTarget && len(s.flags[flag].plans) == 0 &&
+		len(s.customers) == firstCustomers
 	s.addNote("# commit: %s to %d %%", flag, p.level)
 	s.markUnapplied(flag)
 	s.setLevelInFiles(flag, p.level)

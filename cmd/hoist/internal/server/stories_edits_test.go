@@ -115,6 +115,7 @@ func (s *story) cut(flag string) {
 		args = asRequest(args)
 	}
 	s.withdrawPromises(flag)
+	f.hasDrift = true
 	edit := func() commandResult { return s.runAndApprove(token, args...) }
 	switch result := edit(); {
 	case result.isDone && s.level(flag) != level:
@@ -152,7 +153,7 @@ func (s *story) undo(flag string) {
 		}
 	}
 	if result.isDone {
-		s.flags[flag].chosen, s.flags[flag].hasUnseenCut = 100, false
+		s.chooseLevel(flag, 100)
 	}
 }
 

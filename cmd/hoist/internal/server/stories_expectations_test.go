@@ -16,6 +16,7 @@ type flagExpectations struct {
 	mask         *maskRecord // nil unless the flag is killed or disabled
 	lastStopper  string      // the token of the operator whose stop is the flag's last write, if that is certain
 	hasUnseenCut bool        // a command has cut the flag below its percentage in the files
+	hasDrift     bool        // a command or a plan may have changed the percentage of the definition
 	hasTarget    bool
 	guard        *guardedRaise
 	closesSince  time.Time // when the recurring disable was created; zero without one
@@ -23,13 +24,14 @@ type flagExpectations struct {
 
 // plannedStep is a plan that serves a percentage.
 type plannedStep struct {
-	id         string
-	kind       planKind
-	level      int
-	limit      int // what it may serve: its level, or less after a stop
-	start, end time.Time
-	hasRun     bool
-	promise    storyRule // the rule by which it must run; empty if it need not
+	id          string
+	kind        planKind
+	level       int
+	limit       int // what it may serve: its level, or less after a stop
+	start, end  time.Time
+	hasRun      bool
+	isResumable bool      // only one kill or disable has withdrawn its promise, so a resume renews it
+	promise     storyRule // the rule by which it must run; empty if it need not
 
 	previous     *plannedStep // the earlier step of its ramp; nil once another write may have replaced that step
 	delayedUntil time.Time    // the earliest time that keeps the distance to the previous step
@@ -87,7 +89,7 @@ func (s *story) isQuiet(flag string) bool {
 // withdrawPromises notes a write that may hold, replace or conflict with the plans of a flag.
 func (s *story) withdrawPromises(flag string) {
 	for _, p := range s.flags[flag].plans {
-		p.previous = nil
+		p.previous, p.isResumable = nil, false
 	}
 	s.withdrawPromisesForMask(flag)
 	if slices.Contains(segmentFlags, flag) {
@@ -121,7 +123,7 @@ func (s *story) withdrawAllPromises() {
 // chooseLevel notes that an operator has asked for a percentage, which the flag may serve from now on.
 func (s *story) chooseLevel(flag string, level int) {
 	f := s.flags[flag]
-	f.chosen, f.hasUnseenCut = max(f.chosen, level), false
+	f.chosen, f.hasUnseenCut, f.hasDrift = max(f.chosen, level), false, true
 	if f.mask != nil {
 		f.mask.isRaised = true
 	}

@@ -18,6 +18,7 @@ const (
 func (s *story) addPlan(flag string, p *plannedStep) {
 	f := s.flags[flag]
 	p.limit, f.plans = p.level, append(f.plans, p)
+	f.hasDrift = f.hasDrift || p.kind != plannedOverride
 	if f.hasUnseenCut = false; f.mask != nil && p.level > 0 {
 		f.mask.isRaised = true
 	}
@@ -208,12 +209,24 @@ func (s *story) resumePlans(string) {
 		resumes = resumes[:min(1, len(resumes))]
 	}
 	for _, resume := range resumes {
-		s.noteResume(resume[slices.Index(resume, "resume")+1])
+		id := resume[slices.Index(resume, "resume")+1]
+		s.noteResume(id)
 		s.runWithSuggestedOptions(s.ann, resume...)
+		if flag, p := s.findPlan(id); p != nil {
+			s.renewPromise(flag, p)
+		}
 	}
 }
 
-// noteResume allows a plan to serve its percentage again. A protected environment hides the IDs of schedules behind those of requests.
+// renewPromise requires a resumed plan to run, if only the stop that has ended stood in its way.
+func (s *story) renewPromise(flag string, p *plannedStep) {
+	if p.isResumable && !s.isMasked(flag) {
+		p.promise = remedyWorks
+	}
+	p.isResumable = false
+}
+
+// noteResume allows a plan to serve its percentage again. An unknown ID can belong to any flag.
 func (s *story) noteResume(id string) {
 	flag, p := s.findPlan(id)
 	if p == nil {
@@ -225,7 +238,7 @@ func (s *story) noteResume(id string) {
 	s.withdrawPromisesForMask(flag)
 	p.limit = p.level
 	if p.previous != nil && p.previous.limit < p.previous.level { // the operator skips the previous step
-		p.previous = nil
+		p.previous, p.isResumable = nil, false
 	}
 }
 

@@ -17,6 +17,7 @@ const (
 	stopWorks              storyRule = "stop-works"               // a kill or a disable is never rejected, and takes effect at once
 	cutWorks               storyRule = "cut-works"                // so does a lower percentage, under any override
 	mergedStopWorks        storyRule = "merged-stop-works"        // a commit or a promotion that takes a feature away does so at once
+	swapStaysWhole         storyRule = "swap-stays-whole"         // a commit that also gives a feature waits whole, and prints the kill
 	raiseWorks             storyRule = "raise-works"              // an accepted raise reaches its users, and takes the feature from none
 	noChangeIsTrue         storyRule = "no-change-is-true"        // an edit reports "no change" only if users get what it asks for
 	configEditWorks        storyRule = "config-edit-works"        // an operator's edit of a config takes effect at once, and stays
@@ -47,18 +48,20 @@ const (
 	renamedSegmentKeepsKeys storyRule = "renamed-segment-keeps-keys" // pruning deletes no keys that only the server has
 	removalIsReported       storyRule = "removal-is-reported"        // an apply fails if a new flag that it drops stays on
 	outdatedCheckoutAsks    storyRule = "outdated-checkout-asks"     // outdated files undo no enable without a confirmation
+	mergedRaiseIsNoCut      storyRule = "merged-raise-is-no-cut"     // a raise from files or a promotion does not lower a higher drift
 	promotionChecksAllFlags storyRule = "promotion-checks-all-flags" // a promoted segment releases no flag that is killed in the source
 )
 
 var (
 	implementedRules = []storyRule{
-		stopWorks, cutWorks, mergedStopWorks, raiseWorks, noChangeIsTrue, configEditWorks, releaseIsChosen, stopHoldsPlans, plansRun,
-		sharedPlansRun, endsRun, recurringDisableRuns, freezeDelaysRaises, stepsKeepDistance, releaseIsConfirmed, plainEnableWorks,
-		undoKeepsStop, guardReverts, promotionRespectsKills, remedyWorks,
+		stopWorks, cutWorks, mergedStopWorks, swapStaysWhole, raiseWorks, noChangeIsTrue, configEditWorks, releaseIsChosen, stopHoldsPlans,
+		plansRun, sharedPlansRun, endsRun, recurringDisableRuns, freezeDelaysRaises, stepsKeepDistance, releaseIsConfirmed,
+		plainEnableWorks, undoKeepsStop, guardReverts, promotionRespectsKills, remedyWorks,
 	}
 	unimplementedRules = []storyRule{
 		windowKeepsOtherFields, guardRevertsOwnField, rolloutSurvivesEdits, maxStepUsesForecast, promotionWaitsForFreeze,
-		renamedRuleKeepsUsers, renamedSegmentKeepsKeys, removalIsReported, outdatedCheckoutAsks, promotionChecksAllFlags,
+		renamedRuleKeepsUsers, renamedSegmentKeepsKeys, removalIsReported, outdatedCheckoutAsks, mergedRaiseIsNoCut,
+		promotionChecksAllFlags,
 	}
 )
 

@@ -87,14 +87,16 @@ func (s *story) isMasked(flag string) bool { return s.served.flags[flag].isMaske
 // observe evaluates all flags for all users, and adds a changed result to the transcript.
 func (s *story) observe() {
 	env := s.environment()
-	if env.Snapshot() == s.served.snapshot {
-		return
-	}
 	before := s.served
 	s.served = servedResults{snapshot: env.Snapshot(), flags: map[string]*servedFlag{}, fields: map[string]string{}}
 	var parts []string
 	for _, flag := range switchedFlags {
-		f := evaluateForAllUsers(env.Snapshot(), flag)
+		var f *servedFlag
+		if env.Snapshot() == before.snapshot { // a kill of a disabled flag changes no result
+			f = new(*before.flags[flag])
+		} else {
+			f = evaluateForAllUsers(env.Snapshot(), flag)
+		}
 		kill, _ := env.KillOf(flag)
 		f.isKilled = kill != nil
 		f.isMasked = f.isKilled || flag != saleFlag && env.Snapshot().Evaluate(flag, storyUsers[0]).Reason == evaluator.ReasonDisabled

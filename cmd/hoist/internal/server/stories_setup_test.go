@@ -40,6 +40,8 @@ var (
 	allStoryFlags   = []string{modelFlag, searchFlag, exportFlag, saleFlag, summaryFlag, shopConfig}
 )
 
+const firstCustomers = 2 // the members of the segment when a story begins
+
 // storySetup holds the choices that last for a whole story.
 type storySetup struct {
 	isPromoted  bool   // the flag files reach dev by promotions from staging, instead of by a reviewed pipeline

@@ -39,6 +39,9 @@ func (s *story) maskFlag(flag string, args ...string) {
 
 // noteComingMask withdraws the promises that a kill or a disable of a flag may break, and keeps those of shared plans.
 func (s *story) noteComingMask(flag string) {
+	for _, p := range s.flags[flag].plans {
+		p.isResumable = p.promise != "" && p.level > 0 && (p.kind == plannedEdit || p.kind == plannedOverride)
+	}
 	s.withdrawPromisesForMask(flag)
 	isOtherMasked := slices.ContainsFunc(segmentFlags, func(other string) bool { return other != flag && s.isMasked(other) })
 	if isOtherMasked {
@@ -87,7 +90,11 @@ func (s *story) endStop(flag string) {
 	}
 	result := s.write(s.ann, args...)
 	switch {
-	case result.isDone && (isResuming || s.isProtected): // both count as a confirmation
+	case result.isDone && isResuming:
+		for _, p := range s.flags[flag].plans {
+			s.renewPromise(flag, p)
+		}
+	case result.isDone && s.isProtected: // the approval is the confirmation
 	case result.isDone:
 		s.checkRelease(flag, mask)
 	case !mask.isInDoubt:
@@ -111,14 +118,14 @@ func (s *story) runMaintenance(flag string) {
 	}
 	s.withdrawPromises(flag)
 	start, end := inMinutes(1), inMinutes(2)
-	if !s.run(s.ann, "flag", "kill", flag, "--start-at", formatTime(start)).isDone ||
-		!s.run(s.ann, "flag", "unkill", flag, "--start-at", formatTime(end)).isDone {
-		s.breakRule(plansRun, "the maintenance is rejected")
+	if !s.run(s.ann, "flag", "kill", flag, "--start-at", formatTime(start)).isDone {
+		s.breakRule(stopWorks, "the planned kill is rejected")
 	}
+	isUnkillPlanned := s.run(s.ann, "flag", "unkill", flag, "--start-at", formatTime(end)).isDone
 	if s.waitUntil(start); !s.isMasked(flag) {
 		s.breakRule(stopWorks, "the planned kill of %s has not run", flag)
 	}
-	if s.isOver {
+	if s.isOver || !isUnkillPlanned {
 		return
 	}
 	if s.random.IntN(2) == 0 {

@@ -102,6 +102,7 @@ var otherSteps = []stepKind{
 	{1, splitFlags, (*story).runMaintenance},
 	{2, leveledFlags, (*story).backUpOrRestore},
 	{2, splitFlags, (*story).commitOtherRaise},
+	{1, splitFlags, (*story).commitSwap},
 	{1, splitFlags, (*story).promoteKilledFlag},
 	{12, []string{shopConfig}, (*story).editConfig},
 	{8, []string{summaryFlag}, func(s *story, _ string) { s.raise(searchFlag) }},
@@ -114,18 +115,61 @@ var otherSteps = []stepKind{
 	{1, []string{saleFlag}, (*story).applyOutdatedCheckout},
 }
 
+// storyOpening leads to a situation that random steps seldom reach. The choices within its steps are still random.
+type storyOpening struct {
+	flags                   []string
+	isPromoted, isProtected bool // what the setup must have
+	steps                   []func(s *story, flag string)
+}
+
+func openWith(flags []string, steps ...func(s *story, flag string)) storyOpening {
+	return storyOpening{flags: flags, steps: steps}
+}
+
+func (o storyOpening) promoted() storyOpening  { o.isPromoted = true; return o }
+func (o storyOpening) protected() storyOpening { o.isProtected = true; return o }
+
+var storyOpenings = []storyOpening{
+	openWith(splitFlags, (*story).commitOtherRaise, (*story).commitDisable).protected(),
+	openWith(splitFlags, (*story).raise, (*story).commitOtherRaise, (*story).commitCut).protected(),
+	openWith(splitFlags, (*story).freeze, (*story).commitSwap).protected(),
+	openWith(splitFlags, (*story).planRamp, (*story).freeze, (*story).waitAWhile),
+	openWith(splitFlags, (*story).planRamp, (*story).kill, (*story).waitAWhile),
+	openWith(splitFlags, (*story).startRollout, (*story).editDescription, (*story).cut),
+	openWith(splitFlags, (*story).disable, (*story).commitRaise),
+	openWith(splitFlags, (*story).raise, (*story).disable, (*story).undo),
+	openWith(splitFlags, (*story).scheduleWithoutEnd, (*story).commitRaise, (*story).commitCut, (*story).commitRaise),
+	openWith(leveledFlags, (*story).planLaunch, (*story).kill, (*story).endStop, (*story).resumePlans),
+	openWith(leveledFlags, (*story).planWindow, (*story).cut),
+	openWith(leveledFlags, (*story).planWindow, (*story).commitCut),
+	openWith(leveledFlags, (*story).planLaunch, (*story).backUpOrRestore, (*story).cut, (*story).backUpOrRestore),
+	openWith([]string{exportFlag}, (*story).planLaunch, (*story).removeCustomers),
+	openWith([]string{searchFlag, exportFlag, summaryFlag}, (*story).addCustomer, (*story).disable),
+	openWith([]string{saleFlag}, (*story).scheduleWithoutEnd, (*story).commitCut).promoted(),
+	openWith([]string{saleFlag}, (*story).planBusinessHours, (*story).cut, (*story).resumePlans),
+}
+
 // generateScript returns a story in which most steps concern one flag.
 func generateScript(seed uint64) storyScript {
 	r := rand.New(rand.NewPCG(seed, 0))
 	script := storyScript{setup: generateSetup(r)}
 	focus := pickOne(r, modelFlag, modelFlag, modelFlag, searchFlag, searchFlag, exportFlag, exportFlag, saleFlag, saleFlag, summaryFlag,
 		shopConfig)
-	for i := range 4 + r.IntN(6) {
+	if r.IntN(3) == 0 {
+		opening := pickOne(r, storyOpenings...)
+		if focus = pickOne(r, opening.flags...); opening.isPromoted || opening.isProtected {
+			script.setup.isPromoted, script.setup.isProtected = opening.isPromoted, opening.isProtected
+		}
+		for _, run := range opening.steps {
+			script.steps = append(script.steps, storyStep{run, focus, r.Uint64()})
+		}
+	}
+	for length := 4 + r.IntN(6); len(script.steps) < length; {
 		flag, kinds := focus, otherSteps
 		if r.IntN(8) == 0 {
 			flag = pickOne(r, allStoryFlags...)
 		}
-		if i == 0 || r.IntN(6) == 0 {
+		if len(script.steps) == 0 || r.IntN(6) == 0 {
 			kinds = planningSteps
 		}
 		script.steps = append(script.steps, storyStep{pickStepKind(r, kinds, flag).run, flag, r.Uint64()})

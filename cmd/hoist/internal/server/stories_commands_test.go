@@ -107,7 +107,8 @@ func (s *story) parseCommands(line string) (commands [][]string) {
 	for _, match := range printedCommand.FindAllStringSubmatch(bridgeOption.ReplaceAllString(strings.TrimSpace(line), ""), -1) {
 		args := shellWord.FindAllString(match[1], -1)
 		for i, arg := range args {
-			if args[i] = strings.Trim(arg, `'`); arg[0] == '"' {
+			args[i] = strings.Trim(arg, `'`)
+			if arg[0] == '"' {
 				args[i] = strings.Trim(arg, `"`)
 			} else if value, ok := values[arg]; ok {
 				args[i] = value
@@ -197,13 +198,14 @@ func (s *story) followRemedies(flag string, level int, rejected commandResult, r
 		if s.level(flag) > highest {
 			s.breakRule(remedyWorks, "%s serves %d %%, although the edit asks for %d %%", flag, s.level(flag), level)
 		}
-		if s.level(flag) == level {
+		if s.isOver || s.level(flag) == level {
 			return
 		}
 		result = repeatEdit()
 	}
 	isStored := s.flags[flag].hasOpenWindow() && s.level(flag) < level
-	if isWaiting := result.request != "" && result.args[0] == "apply"; s.level(flag) != level && !s.isMasked(flag) && !isStored && !isWaiting {
+	isWaiting := result.request != "" && result.args[0] == "apply"
+	if s.level(flag) != level && !s.isMasked(flag) && !isStored && !isWaiting {
 		s.breakRule(remedyWorks, "%s serves %d %%, although the edit asks for %d %%", flag, s.level(flag), level)
 	}
 }

@@ -76,7 +76,7 @@ func (s *story) commitCut(flag string) {
 	}
 }
 
-// promoteRepeatedDisable enables and disables a flag in staging, and promotes only the result, which the definition in dev may have already.
+// promoteRepeatedDisable enables and disables a flag in staging, and promotes only the result, which dev already stores.
 func (s *story) promoteRepeatedDisable(flag string) {
 	s.addNote("# commit: enable %s, for staging only", flag)
 	s.setLevelInFiles(flag, 100)
@@ -231,10 +231,12 @@ func (s *story) revertNewFlag(string) {
 	flags := s.files.content["flags"].([]any)
 	s.addNote("# commit: add the flag new")
 	s.files.content["flags"] = append(slices.Clip(flags), map[string]any{"key": "new", "type": "boolean", "enabled": true, "default": "on"})
-	if s.runPipeline(); isServed() {
+	s.runPipeline()
+	if isServed() {
 		s.waitUntil(inMinutes(1))
 		s.addNote("# commit: revert the last commit")
-		if s.files.content["flags"] = flags; s.runPipeline().isDone && isServed() {
+		s.files.content["flags"] = flags
+		if s.runPipeline().isDone && isServed() {
 			s.breakRule(removalIsReported, "the flag new stays on")
 		}
 	}
@@ -249,10 +251,12 @@ func (s *story) applyOutdatedCheckout(flag string) {
 	s.run(s.ann, "apply", s.writeFlagFiles())
 	s.addNote("# commit: enable %s", flag)
 	s.setLevelInFiles(flag, 100)
-	if s.run(s.bob, "apply", s.writeFlagFiles()); s.level(flag) == 100 {
+	s.run(s.bob, "apply", s.writeFlagFiles())
+	if s.level(flag) == 100 {
 		s.addNote("# the checkout from before that commit:")
 		s.setLevelInFiles(flag, 0)
-		if s.run(s.ann, "apply", s.writeFlagFiles()); s.level(flag) == 0 {
+		s.run(s.ann, "apply", s.writeFlagFiles())
+		if s.level(flag) == 0 {
 			s.breakRule(outdatedCheckoutAsks, "%s is disabled again", flag)
 		}
 	}

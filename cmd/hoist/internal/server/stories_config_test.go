@@ -13,9 +13,9 @@ import (
 // timeout, and other edits its provider.
 
 type configExpectations struct {
-	provider               string // what users must get; empty if that is unknown
-	isEditedBeforeWindow   bool   // the provider was edited after the window was planned, and before it began
-	windowStart, windowEnd time.Time
+	provider             string // what users must get; empty if that is unknown
+	isEditedBeforeWindow bool   // the provider was edited after the window was planned, and before it began
+	windowEnd            time.Time
 
 	guardedTimeout string    // the timeout before the guarded write
 	guardEnd       time.Time // zero without a guard that must revert
@@ -39,7 +39,8 @@ func (s *story) planConfigWindow(string) {
 	c.guardEnd = time.Time{}
 	if s.write(s.ann, "flag", "schedule", "create", shopConfig, "--value", string(value), "--at", formatTime(start), "--until",
 		formatTime(end)).isDone {
-		if c.windowStart, c.windowEnd = start, end; s.random.IntN(3) > 0 {
+		c.windowEnd = end
+		if s.random.IntN(3) > 0 {
 			s.waitUntil(start)
 		}
 	}

@@ -29,7 +29,8 @@ func (s *story) addCustomer(string) {
 	if !s.write(s.ann, args...).isDone {
 		return
 	}
-	if s.customers = append(s.customers, c); !s.isQuiet(searchFlag) || !s.isQuiet(exportFlag) { // their plans can be stops
+	s.customers = append(s.customers, c)
+	if !s.isQuiet(searchFlag) || !s.isQuiet(exportFlag) { // their plans can be stops
 		s.withdrawCustomerStarts()
 	}
 }

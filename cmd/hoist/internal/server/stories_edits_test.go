@@ -128,7 +128,8 @@ func (s *story) cut(flag string) {
 	}
 	if s.level(flag) == level && !s.isMasked(flag) {
 		s.noteCut(flag, level)
-		if f.hasUnseenCut = level < s.lowestLevelInFiles(flag); wasQuiet {
+		f.hasUnseenCut = level < s.lowestLevelInFiles(flag)
+		if wasQuiet {
 			f.lastStopper = token
 		}
 	}
@@ -145,7 +146,8 @@ func (s *story) undo(flag string) {
 	if remedies := s.findRemedies(result); !result.isDone && endsStop && len(remedies) > 0 {
 		remedy := pickOne(s.random, remedies...)
 		s.addNote("# the remedy:")
-		if result = s.run(s.ann, remedy...); !result.isDone && len(s.findRemedies(result)) == 0 {
+		result = s.run(s.ann, remedy...)
+		if !result.isDone && len(s.findRemedies(result)) == 0 {
 			s.breakRule(remedyWorks, "the remedy fails")
 		}
 		if before.isMasked && !s.isMasked(flag) && !slices.Contains(remedy, "--yes") {

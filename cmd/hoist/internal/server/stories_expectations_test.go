@@ -103,7 +103,8 @@ func (s *story) withdrawPromisesForMask(flag string) {
 	for _, p := range f.plans {
 		p.promise = ""
 	}
-	if f.lastStopper = ""; f.mask != nil {
+	f.lastStopper = ""
+	if f.mask != nil {
 		f.mask.isInDoubt = true
 	}
 	if f.guard != nil {

@@ -124,7 +124,8 @@ func (s *story) publishFiles(flag, commit string) (result commandResult) {
 	if s.isPromoted {
 		s.noteCarriedEdit(flag)
 		s.applyToStaging()
-		if result = s.run(s.ann, append(promoteArgs(flag), "--execute")...); result.isDone {
+		result = s.run(s.ann, append(promoteArgs(flag), "--execute")...)
+		if result.isDone {
 			delete(s.files.unapplied, flag)
 		}
 		return result

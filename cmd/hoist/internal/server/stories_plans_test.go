@@ -19,7 +19,8 @@ func (s *story) addPlan(flag string, p *plannedStep) {
 	f := s.flags[flag]
 	p.limit, f.plans = p.level, append(f.plans, p)
 	f.hasDrift = f.hasDrift || p.kind != plannedOverride
-	if f.hasUnseenCut = false; f.mask != nil && p.level > 0 {
+	f.hasUnseenCut = false
+	if f.mask != nil && p.level > 0 {
 		f.mask.isRaised = true
 	}
 }
@@ -180,7 +181,8 @@ func (s *story) planBusinessHours(flag string) {
 		return
 	}
 	create := []string{"flag", "schedule", "create", flag, "--cron"}
-	opening := &plannedStep{kind: plannedOverride, level: 100, start: inMinutes(businessDay - (time.Now().Minute()+businessDay-1)%businessDay)}
+	sinceOpening := (time.Now().Minute() + businessDay - 1) % businessDay
+	opening := &plannedStep{kind: plannedOverride, level: 100, start: inMinutes(businessDay - sinceOpening)}
 	if !s.plan(flag, opening, append(create, fmt.Sprintf("1-59/%d * * * *", businessDay), "--enable")...) {
 		return
 	}
@@ -205,7 +207,8 @@ func (s *story) checkClosingTime() {
 // resumePlans runs the commands that stops have printed for the plans that they hold.
 func (s *story) resumePlans(string) {
 	resumes := s.resumes
-	if s.resumes = nil; s.random.IntN(3) == 0 {
+	s.resumes = nil
+	if s.random.IntN(3) == 0 {
 		resumes = resumes[:min(1, len(resumes))]
 	}
 	for _, resume := range resumes {

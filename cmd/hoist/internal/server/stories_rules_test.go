@@ -90,7 +90,8 @@ func (s *story) breakRule(rule storyRule, format string, args ...any) {
 		return
 	}
 	s.addNote("!! %s: %s", rule, fmt.Sprintf(format, args...))
-	if s.isOver = true; s.rules[rule] {
+	s.isOver = true
+	if s.rules[rule] {
 		s.broken = rule
 	}
 }

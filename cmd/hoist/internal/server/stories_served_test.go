@@ -30,8 +30,9 @@ var storyUsers = func() (users []*evaluator.Context) {
 	for i := range customerCount {
 		users = append(users, evaluator.NewContext(customerKey(i)))
 	}
+	plan := evaluator.Attribute{Name: "plan", Value: evaluator.String("pro")}
 	for i := range proCount {
-		users = append(users, evaluator.NewContext(fmt.Sprint("pro-", i), evaluator.Attribute{Name: "plan", Value: evaluator.String("pro")}))
+		users = append(users, evaluator.NewContext(fmt.Sprint("pro-", i), plan))
 	}
 	return users
 }()

@@ -128,7 +128,10 @@ func (s *story) load(start storyStart) {
 	s.advanceTime(actingSecond)
 	require.NoError(s.t, s.log.store.Load(bytes.NewReader(start.snapshot)))
 	s.files.parse(s.t, start.files)
-	s.storyTokens, s.customers = start.storyTokens, []*customerExpectation{{}, {}}
+	s.storyTokens = start.storyTokens
+	for range firstCustomers {
+		s.customers = append(s.customers, &customerExpectation{})
+	}
 	s.addNote("# %+v", s.storySetup)
 	s.observe()
 	for flag, f := range s.flags {

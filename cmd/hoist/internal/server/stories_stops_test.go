@@ -21,7 +21,8 @@ func (s *story) kill(flag string) {
 
 func (s *story) disable(flag string) {
 	if wasQuiet := flag != summaryFlag && s.isQuiet(flag); !s.isMasked(flag) {
-		if s.maskFlag(flag, "flag", "disable", flag, "--comment", "incident"); wasQuiet {
+		s.maskFlag(flag, "flag", "disable", flag, "--comment", "incident")
+		if wasQuiet {
 			s.flags[flag].lastStopper = s.bob
 		}
 	}
@@ -84,7 +85,8 @@ func (s *story) endStop(flag string) {
 	isResuming := s.random.IntN(3) == 0
 	if isResuming {
 		args = append(args, "--resume")
-		if s.noteResumeOfAll(flag); flag == summaryFlag {
+		s.noteResumeOfAll(flag)
+		if flag == summaryFlag {
 			s.noteResumeOfAll(searchFlag)
 		}
 	}
@@ -122,7 +124,8 @@ func (s *story) runMaintenance(flag string) {
 		s.breakRule(stopWorks, "the planned kill is rejected")
 	}
 	isUnkillPlanned := s.run(s.ann, "flag", "unkill", flag, "--start-at", formatTime(end)).isDone
-	if s.waitUntil(start); !s.isMasked(flag) {
+	s.waitUntil(start)
+	if !s.isMasked(flag) {
 		s.breakRule(stopWorks, "the planned kill of %s has not run", flag)
 	}
 	if s.isOver || !isUnkillPlanned {
@@ -133,7 +136,8 @@ func (s *story) runMaintenance(flag string) {
 	}
 	mask := *s.flags[flag].mask
 	s.waitUntil(end)
-	if s.checkRelease(flag, mask); s.isMasked(flag) && !mask.isInDoubt {
+	s.checkRelease(flag, mask)
+	if s.isMasked(flag) && !mask.isInDoubt {
 		s.breakRule(plansRun, "the planned unkill of %s has not run", flag)
 	}
 }

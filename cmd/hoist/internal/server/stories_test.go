@@ -34,7 +34,8 @@ func TestStories_KeepRules_Long(t *testing.T) {
 		if s.broken == "" {
 			continue
 		}
-		if broken[s.broken] = append(broken[s.broken], seed+1); len(broken[s.broken]) == 1 {
+		broken[s.broken] = append(broken[s.broken], seed+1)
+		if len(broken[s.broken]) == 1 {
 			t.Errorf("-stories=1 -rapid.seed=%d breaks the rule %s:\n%s", seed+1, s.broken, runner.shrink(s, script).formatTranscript())
 		}
 	}
@@ -157,7 +158,8 @@ func generateScript(seed uint64) storyScript {
 		shopConfig)
 	if r.IntN(3) == 0 {
 		opening := pickOne(r, storyOpenings...)
-		if focus = pickOne(r, opening.flags...); opening.isPromoted || opening.isProtected {
+		focus = pickOne(r, opening.flags...)
+		if opening.isPromoted || opening.isProtected {
 			script.setup.isPromoted, script.setup.isProtected = opening.isPromoted, opening.isProtected
 		}
 		for _, run := range opening.steps {

@@ -75,7 +75,8 @@ func (s *story) revealAll(string) {
 		s.endStop(flag)
 		s.endStop(flag) // it can be both killed and disabled
 	}
-	if s.checkExpectations(); wasDelayed {
+	s.checkExpectations()
+	if wasDelayed {
 		s.waitUntil(inMinutes(rampDistance + 2))
 	}
 }

@@ -64,13 +64,18 @@ func (s *story) commitCut(flag string) {
 	isCut := level < s.lowestLevelInFiles(flag) && level < s.level(flag)
 	wasDrifted := s.flags[flag].hasDrift
 	s.flags[flag].hasUnseenCut = false
-	result := s.commitLevel(flag, level)
+	isOnlyEdit, edit := len(s.files.unapplied) == 0, func() commandResult { return s.commitLevel(flag, level) }
+	result := edit()
 	// A move to another variant than the off variant can need an approval, or conflict with drift.
 	mayWait := !s.isBaseOff(flag) && (s.isProtected || wasDrifted) || s.isPromoted && s.isFrozen()
 	switch {
 	case !isCut || s.isMasked(flag):
 	case s.level(flag) == level:
 		s.noteCut(flag, level)
+	case !result.isDone && !s.isPromoted && s.flags[flag].hasDueRollout(): // the pipeline's role may not abort it
+		if isOnlyEdit {
+			s.followRemedies(flag, level, result, edit)
+		}
 	case !mayWait || result.isDone && result.request == "":
 		s.breakRule(mergedStopWorks, "%s serves %d %% instead of %d %%", flag, s.level(flag), level)
 	}

@@ -70,6 +70,10 @@ func (f *flagExpectations) hasOpenWindow() bool {
 	return slices.ContainsFunc(f.plans, func(p *plannedStep) bool { return !p.end.IsZero() && !p.hasEnded() })
 }
 
+func (f *flagExpectations) hasDueRollout() bool {
+	return slices.ContainsFunc(f.plans, func(p *plannedStep) bool { return p.kind == plannedRollout && p.isDue() })
+}
+
 // noteMask records the beginning or the end of a kill or a disable, whichever write has caused it.
 func (f *flagExpectations) noteMask(before, after *servedFlag) {
 	switch {

@@ -160,7 +160,7 @@ func (s *story) startRollout(flag string) {
 
 func (s *story) abortRollout(flag string) {
 	f := s.flags[flag]
-	if !slices.ContainsFunc(f.plans, func(p *plannedStep) bool { return p.kind == plannedRollout && p.isDue() }) {
+	if !f.hasDueRollout() {
 		return
 	}
 	// With a single rollout at its first step, the abort must return the flag to its definition.

@@ -19,6 +19,9 @@ var (
 	placeholder    = regexp.MustCompile(`^[A-Z]{2,}$`)
 )
 
+// reactionTime lets the controller react to a write, and retry once.
+const reactionTime = 300 * time.Millisecond
+
 // commandResult is what an operator learns from a command.
 type commandResult struct {
 	args    []string
@@ -37,7 +40,7 @@ func (s *story) run(token string, args ...string) commandResult {
 		s.addNote("# as %s:", name)
 	}
 	got := s.runCommand(token, args...)
-	s.advanceTime(200 * time.Millisecond)
+	s.advanceTime(reactionTime)
 	s.observe()
 	result := commandResult{args: args, isDone: got.Code == 0, output: got.Stdout + got.Stderr, advice: got.Stdout + got.Stderr}
 	if match := openedRequest.FindStringSubmatch(result.output); match != nil {

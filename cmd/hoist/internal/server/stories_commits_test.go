@@ -67,12 +67,12 @@ func (s *story) commitCut(flag string) {
 	isOnlyEdit, edit := len(s.files.unapplied) == 0, func() commandResult { return s.commitLevel(flag, level) }
 	result := edit()
 	// A move to another variant than the off variant can need an approval, or conflict with drift.
-	mayWait := !s.isBaseOff(flag) && (s.isProtected || wasDrifted) || s.isPromoted && s.isFrozen()
+	mayWait := !s.isBaseOff(flag) && (s.isProtected || s.isFrozen() || wasDrifted) || s.isPromoted && s.isFrozen()
 	switch {
 	case !isCut || s.isMasked(flag):
 	case s.level(flag) == level:
 		s.noteCut(flag, level)
-	case !result.isDone && !s.isPromoted && s.flags[flag].hasDueRollout(): // the pipeline's role may not abort it
+	case !result.isDone && (s.isPromoted || s.isProtected) && s.flags[flag].hasDueRollout(): // only an operator aborts it there
 		if isOnlyEdit {
 			s.followRemedies(flag, level, result, edit)
 		}

@@ -169,7 +169,7 @@ func (s *story) trackPlans(flag string) {
 		if p.previous != nil && !p.previous.hasRun {
 			distance := p.start.Sub(p.previous.start)
 			if isWaiting := !s.isMasked(flag) || p.previous.limit < p.previous.level; !isWaiting {
-				p.previous = nil // the mask hides whether it runs
+				p.previous, p.isResumable = nil, false // the mask hides when it runs
 			} else if s.level(flag) < p.previous.level {
 				p.delayedUntil = time.Now().Add(distance)
 			}

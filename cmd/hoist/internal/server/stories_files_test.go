@@ -16,7 +16,10 @@ import (
 
 // This file holds the flag files of a story, and publishes them by a pipeline or a promotion.
 
-var exportNote = regexp.MustCompile(`(?m)^# hoist: .*$`)
+var (
+	exportNote      = regexp.MustCompile(`(?m)^# hoist: .*$`)
+	pipelineRequest = regexp.MustCompile(`(?m)^change request ([0-9a-f-]{36})`)
+)
 
 // storyFiles is the content of the flag files.
 type storyFiles struct {
@@ -102,11 +105,11 @@ func (s *story) readExportedFiles() {
 
 // runPipeline applies the files as the example pipelines do.
 func (s *story) runPipeline() commandResult {
-	args := []string{"apply", s.writeFlagFiles(), "--prune", "--keep-drift"}
-	if s.isProtected {
-		args = append(args, "--change", "files", "--auto-apply", "--supersede")
+	result := s.run(s.pipeline, "apply", s.writeFlagFiles(), "--prune", "--keep-drift", "--change", "files", "--auto-apply", "--supersede")
+	if match := pipelineRequest.FindStringSubmatch(result.output); match != nil { // a held request is reported without a next step
+		result.request = match[1]
 	}
-	return s.run(s.pipeline, args...)
+	return result
 }
 
 func (s *story) applyToStaging() {

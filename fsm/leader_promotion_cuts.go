@@ -86,7 +86,8 @@ func (p *promotionPlan) addCuts(v *verdict.Promotion) {
 // checkSourceIsServed returns an error if a schedule serves more than a value that both environments have stored. The source may have left
 // that value and returned to it since the last promotion. That is no edit, because testers toggle flags in the source.
 func (fe flagEdit) checkSourceIsServed(source *evaluator.Flag) error {
-	for _, x := range selectOverrides(fe.overrides, fe.servesMoreUnder) {
+	servesMore := func(x model.Override) bool { return fe.servesMoreUnder(x) || keepsEnabled(x) && !fe.agreesWith(x) }
+	for _, x := range selectOverrides(fe.overrides, servesMore) {
 		if !fe.sets(x) && !differsUnder(x, source, fe.Flag) && !fe.isDormant(x) {
 			return fe.scheduleError(x, fmt.Sprintf("schedule %s controls its %s", x.Schedule.ID, rolloutTargetMessage(x.Controls).Current))
 		}

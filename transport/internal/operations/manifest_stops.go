@@ -54,19 +54,39 @@ func (m Manifests) writeStopsFirst(
 		return &p, found, nil
 	}
 	req.Options = &hoistv1.WriteOptions{Comment: o.GetComment(), DryRun: o.GetDryRun(), KeepPlans: new(o.GetKeepPlans()), OmitEffect: true}
-	receipt, err := m.write(ctx, req, fixedCommand(p.batchOf(stops)))
-	if err != nil {
+	if err := m.writeStops(ctx, req, &p, stops); err != nil {
 		return nil, nil, err
 	}
 	for _, c := range stops.immediate {
 		key, outcome := fsm.TargetOf(c).Key, "is in effect already"
-		if receipt.GetDryRun() {
+		if o.GetDryRun() {
 			outcome = "would take effect at once"
 		}
 		found = append(found, &hoistv1.ManifestWarning{Kind: drift.WarningWrittenStop, Flag: key,
 			Message: fmt.Sprintf("the reduction of flag %s needs no approval, and %s", key, outcome)})
 	}
 	return nil, found, nil
+}
+
+// writeStops writes the immediate stops of a plan. The state machine lets only reductions of definitions pass as a reviewed apply, so the
+// aborts that they need are a write of their own.
+func (m Manifests) writeStops(ctx context.Context, req Request, p *filesPlan, stops runStops) error {
+	batch := p.batchOf(stops)
+	aborts := slices.DeleteFunc(slices.Clone(p.commands), func(c fsm.Command) bool {
+		abort, isAbort := c.(fsm.TransitionRollout)
+		r, exists := p.env.Rollout(abort.ID)
+		writesItsFlag := func(stop fsm.Command) bool { return fsm.TargetOf(stop).Key == r.Flag }
+		return !isAbort || !exists || !slices.ContainsFunc(stops.immediate, writesItsFlag)
+	})
+	if len(aborts) > 0 {
+		receipt, err := m.write(ctx, req, fixedCommand(fsm.Batch{Scope: p.scope, Since: batch.Since, Commands: aborts}))
+		if err != nil || receipt.GetDryRun() { // the reductions cannot be tried without the aborts
+			return err
+		}
+		batch.Since = receipt.GetRevision()
+	}
+	_, err := m.write(ctx, req, fixedCommand(batch))
+	return err
 }
 
 // needsApproval reports whether a reviewed binding may not write a plan directly.

@@ -195,6 +195,18 @@ func TestReviewedBinding_StopsAtOnceWhileItsRequestIsOpen(t *testing.T) {
 	require.False(t, servesPay(t))
 }
 
+func TestReviewedBinding_CutsARolloutDuringAFreeze(t *testing.T) {
+	t.Parallel()
+	p := startPipeline(t, "reviewed: true", "")
+	mustRunLine(t, "env policy --protected=false")
+	mustRunLine(t, "rollout start pay --steps 75,100 --hold 1h")
+	mustRunLine(t, "env freeze --reason release")
+	got := p.merge(`{split: {"on": 20%, "off": 80%}}`, `"off"`)
+	require.Zero(t, got.Code, got.Stderr)
+	require.False(t, servesPay(t))
+	require.Empty(t, listOpenRequests(t))
+}
+
 func TestReviewedBinding_FailsIfAStopWaitsWithARelease(t *testing.T) {
 	t.Parallel()
 	p := startPipeline(t, "reviewed: true", "")

@@ -98,7 +98,8 @@ func (e *Environment) isEndOrReduction(x model.Override, step int) bool {
 	if x.Schedule.End != "" && step == model.StepEnd {
 		return x.Progress.On
 	}
-	return e.stepOnlyMovesUsersOff(x, step)
+	// A recurring enable moves no user while it is in effect, but it is no reduction.
+	return x.Schedule.Action != model.ActionEnable && e.stepOnlyMovesUsersOff(x, step)
 }
 
 // stepOnlyMovesUsersOff reports whether each user keeps their result after the step of a schedule, or gets the off variant.

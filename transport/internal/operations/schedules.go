@@ -181,10 +181,14 @@ func currentSchedule(env *fsm.Environment, x model.Override) *hoistv1.Schedule {
 	m := wire.EncodeSchedule(env.Key(), x)
 	m.CreatedBy = wire.EncodeActor(origin.Author(env, x))
 	m.PassesFreezes = !env.RunsSchedule(x) || env.IsEndOrReduction(x) // a schedule that does not run describes an end date
-	if t := env.ScheduleTime(x, 0); m.GetNext() != nil && t.Freeze == nil {
-		m.Next = timestamppb.New(time.UnixMilli(t.At))
-	}
 	m.Blocker, m.Notice = env.ScheduleOutlook(x)
+	switch t := env.ScheduleTime(x, 0); {
+	case m.GetNext() == nil, !env.RunsSchedule(x):
+	case t.Freeze == nil:
+		m.Next = timestamppb.New(time.UnixMilli(t.At))
+	case m.GetNotice() == "" && m.GetNext().AsTime().Before(time.Now()):
+		m.Notice = "it is overdue, and waits for the end of the freeze"
+	}
 	return m
 }
 

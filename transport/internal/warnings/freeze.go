@@ -41,7 +41,8 @@ func (*Checker) frozenPlanWarnings(_ context.Context, w *Write) problem.List {
 	return nil
 }
 
-// newFreezeWarnings lists the planned steps that a new freeze does not delay, in the environments that the caller may read.
+// newFreezeWarnings lists the planned steps that a new freeze does not delay, and the schedules that it delays. blockedWarnings has the
+// requests that it delays.
 func (*Checker) newFreezeWarnings(_ context.Context, w *Write) (warnings problem.List) {
 	if w.freeze == nil {
 		return nil
@@ -61,10 +62,10 @@ func (*Checker) newFreezeWarnings(_ context.Context, w *Write) (warnings problem
 		}
 		warnings = append(warnings, stepsDuring(w.After, env, env.Freezes()[at])...)
 	}
-	return warnings.Limit(maxFlagWarnings, "%d more planned steps still run during the freeze")
+	return warnings.Limit(maxFlagWarnings, "%d more planned steps are due during the freeze")
 }
 
-// stepsDuring names the next step of each plan that runs during a freeze.
+// stepsDuring names the next step of each plan that runs during a freeze, and each schedule that waits for its end.
 func stepsDuring(state *fsm.State, env *fsm.Environment, f *model.Frozen) (warnings problem.List) {
 	end := cmp.Or(f.Until, fsm.Never)
 	add := func(at int64, format string, args ...any) {
@@ -77,11 +78,14 @@ func stepsDuring(state *fsm.State, env *fsm.Environment, f *model.Frozen) (warni
 		if !f.Covers(x.Flag) || !env.RunsSchedule(x) {
 			continue
 		}
-		at, step := env.ScheduleTime(x, state.Now()).At, "the reduction by"
-		if at == enddate.Parse(x.Schedule.End) {
+		t, step := env.ScheduleTime(x, state.Now()), "the reduction by"
+		if t.Freeze != nil && enddate.Parse(x.Next()) < end {
+			warnings = append(warnings, delayedScheduleWarning(env, x))
+		}
+		if t.At == enddate.Parse(x.Schedule.End) {
 			step = "the end of"
 		}
-		add(at, "%s schedule %s of flag %s", step, x.Schedule.PublicID(), x.Flag)
+		add(t.At, "%s schedule %s of flag %s", step, x.Schedule.PublicID(), x.Flag)
 	}
 	for _, c := range env.ScheduledChanges() {
 		if c.Kind == fsm.ChangeEdit && (f.Of != model.OfFlag || slices.Contains(state.FlagsOfPlan(env, c), f.Flag)) {
@@ -95,6 +99,16 @@ func stepsDuring(state *fsm.State, env *fsm.Environment, f *model.Frozen) (warni
 		}
 	}
 	return warnings
+}
+
+func delayedScheduleWarning(env *fsm.Environment, x model.Override) problem.Problem {
+	due := enddate.Parse(x.Next())
+	warning := problem.New(problem.Blocked, "schedule %s of flag %s in %s will wait for the end of the freeze at its next time, %s",
+		x.Schedule.PublicID(), x.Flag, env.Key(), problem.TimeText(due))
+	if x.Schedule.End != "" && !x.Progress.On {
+		warning.Message += "; no user gets its effect if the freeze outlasts the schedule's end"
+	}
+	return warning.About(objectSchedule, x.Schedule.PublicID()).WithTime(due)
 }
 
 // freezeWarning reports that a write gives a feature to more users during a freeze, which blocks no edit. A freeze holds a request with a

@@ -143,6 +143,18 @@ func TestFlagUndo_RevertsOnlyTheLastChange(t *testing.T) {
 	require.Contains(t, mustRun(t, "flag", "get", "a", "-o", "json"), "ann")
 }
 
+func TestFlagUndo_RevertsAHotfixUnderAWindow(t *testing.T) {
+	t.Parallel()
+	startDevServer(t)
+	mustRunLine(t, "flag create limit --kind config --type number --value 30")
+	mustRunLine(t, "flag schedule create limit --value 60 --at +2s --until +1h")
+	waitForOutput(t, `limit\s+60\b`, "eval", "limit")
+	mustRunLine(t, "flag set limit --value 45")
+	requireLimit(t, "45")
+	mustRunLine(t, "flag undo limit")
+	requireLimit(t, "30")
+}
+
 func TestFlagUndo_StopsAfterGuardRevert(t *testing.T) {
 	startDevWithBetaAndGuardTemplates(t)
 	mustFail(t, failure.ExitRolledBack, "reverted", "flag", "enable", "beta", "--guard", "1s", "--guard-template", "failing", "--wait")

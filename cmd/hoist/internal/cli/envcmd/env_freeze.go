@@ -152,7 +152,7 @@ func envUnfreezeCommand(a *command.App) *cobra.Command {
 				return err
 			}
 			remaining := response.GetFreeze()
-			if remaining == nil {
+			if remaining == nil || w.DryRun {
 				return a.Report(cmd.Context(), n, w, response, scope.describe(n)+" unfrozen")
 			}
 			if err := a.Report(cmd.Context(), n, w, response, scope.describe(n)+" has no freeze of its own"); err != nil {

@@ -157,8 +157,12 @@ func fetchLastChange(ctx context.Context, n *remote.Node, key string) (*hoistv1.
 		}
 	}
 	previous, last := rows[max(0, len(rows)-2)], rows[len(rows)-1]
-	if previous.GetRevision() == last.GetRevision() && previous.GetBefore() == "" && previous.GetAfter() != "" {
-		return previous, nil // the flag was re-created with its kill
+	switch {
+	case previous.GetRevision() != last.GetRevision(), previous.GetBefore() == previous.GetAfter():
+	case previous.GetBefore() == "": // the flag was re-created with its kill
+		return previous, nil
+	case last.GetVerb() == (fsm.PutFlag{}).Verb(): // the edit has also cut or ended a schedule
+		return previous, nil
 	}
 	return last, nil
 }

@@ -36,7 +36,8 @@ const codeUnsupported = "UNSUPPORTED"
 
 func (c processClient) write(ctx context.Context, flags hoistv1connect.FlagServiceClient, op *Op) {
 	in := op.Input
-	options := &hoistv1.WriteOptions{RequestId: op.Request, ExpectedRevision: in.Expected}
+	// The workload evaluates the flags that it deletes, and edits a flag many times before it unkills it.
+	options := &hoistv1.WriteOptions{RequestId: op.Request, ExpectedRevision: in.Expected, Confirmed: true}
 	var receipt *hoistv1.FlagReceipt
 	var err error
 	switch in.Kind {
@@ -47,7 +48,6 @@ func (c processClient) write(ctx context.Context, flags hoistv1connect.FlagServi
 			Write:       options,
 		})
 	case Delete:
-		options.Confirmed = true // the workload evaluates the flags that it deletes
 		receipt, err = flags.Delete(ctx, &hoistv1.DeleteFlagRequest{Environment: in.Environment, Key: in.Key, Write: options})
 	case Enable, Disable:
 		receipt, err = flags.SetEnabled(ctx, &hoistv1.SetEnabledRequest{

@@ -75,9 +75,6 @@ func TestStalePromotion_OnlyRelatedWritesCount(t *testing.T) {
 				n.mustApplyAsUser("bob", changeTransition(dev, id, fsm.ChangeActionApprove))
 				n.mustApply(c.meanwhile)
 				requireSameStateAfterReload(t, n)
-				if name == "kill of a dependent" { // the request gives that flag to more users
-					n.resumeChange(id)
-				}
 				if c.want == "" {
 					_, err := n.store.State().AfterChange(n.devEnv(), id)
 					require.NoError(t, err)

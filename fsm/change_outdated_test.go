@@ -2,7 +2,6 @@ package fsm_test
 
 import (
 	"fmt"
-	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -74,9 +73,6 @@ func TestOutdatedChange_OnlyRelatedEditsResetApprovals(t *testing.T) {
 			}
 			requireSameStateAfterReload(t, n)
 			events := n.changeRequest(dev, id).Events
-			if strings.HasSuffix(name, "able of a dependent") { // the disable has held the request, which gives that flag to more users
-				n.resumeChange(id)
-			}
 			if change := n.changeRequest(dev, id); c.cause == "" {
 				require.Equal(t, fsm.ChangeScheduled, change.Status)
 			} else {

@@ -15,7 +15,7 @@ func (s *State) DeclaresEmergency(p *Proposal, c Command) bool {
 	return (&draft{state: s, proposal: p}).policies().declaresEmergency(c)
 }
 
-// onlyNarrowsRules reports whether the write has taken the feature only by removing or narrowing the rules of flags.
+// onlyNarrowsRules reports whether the write has taken the feature only by removing or narrowing the rules of flags, or by removing keys.
 func (p *stopPlay) onlyNarrowsRules() bool {
 	if p.stop.Kind != stopEdit { // every other kind declares that something is wrong
 		return false
@@ -113,15 +113,23 @@ func withoutPlans(plans, others []HeldPlan) []HeldPlan {
 	})
 }
 
-// mayNarrowPlannedFlag spares most writes the previews. It reports whether a command removes a rule or edits its clauses, in a flag that
-// may have plans.
+// mayNarrowPlannedFlag spares most writes the previews. It reports whether a command removes a rule or edits its clauses, or may empty a
+// segment, where there may be plans.
 func (e *Environment) mayNarrowPlannedFlag(c Command) bool {
-	put, isPut := c.(PutFlag)
-	if !isPut || put.Flag == nil || !e.mayHavePlans(put.Flag.Key) {
-		return false
+	switch c := c.(type) {
+	case PutFlag:
+		if c.Flag == nil || !e.mayHavePlans(c.Flag.Key) {
+			return false
+		}
+		stored := e.storedFlag(c.Flag.Key)
+		return stored != nil && len(withEarlierAudiences(stored.Rules, c.Flag.Rules)) > len(c.Flag.Rules)
+	case PutSegment:
+		return c.Segment != nil && len(c.Segment.Include) == 0 && e.latest().listsKeys(c.Segment.Key)
+	case EditMembers:
+		segment, _, exists := e.snapshot.Segment(c.Key)
+		return exists && len(c.Remove) >= segment.Included()
 	}
-	stored := e.storedFlag(put.Flag.Key)
-	return stored != nil && len(withEarlierAudiences(stored.Rules, put.Flag.Rules)) > len(put.Flag.Rules)
+	return false
 }
 
 // mayHavePlans reports whether a stop of a flag may hold a plan, without looking at the plans.

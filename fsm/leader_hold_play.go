@@ -92,9 +92,16 @@ func (p *stopPlay) takenVariants() []string {
 			variants = append(variants, v.Key)
 		}
 	} else {
-		variants = append(variants, p.lostVariants(p.left())...)
+		variants = slices.Concat(variants, p.lostVariants(p.left()), emptiedVariants(p.write.Before, p.write.After, p.flag))
 	}
 	return slices.DeleteFunc(variants, func(variant string) bool { return variant == "" || flagrule.HasOffValue(flag, variant) })
+}
+
+// emptiedVariants returns the variants of a flag that have users in one view, and none in another. Unlike in other comparisons, individual
+// targets and the keys of segments count.
+func emptiedVariants(before, after *EnvironmentView, flag string) []string {
+	serve := func(_ string, s FlagState) *evaluator.Flag { return s.apartFromKills(true) }
+	return exposure.Emptied(servedDefinitions{playState{view: before}, serve}, servedDefinitions{playState{view: after}, serve}, flag)
 }
 
 // hasHistoryOf reports whether a view knows a flag and everything that it depends on.
@@ -351,11 +358,10 @@ func listsOtherMembers(segment, other *evaluator.Segment) bool {
 // gives reports whether one state gives a user something that the stop has taken, and that the user lacks in another state. It compares
 // them without kills, and once more as if the flag were enabled, and the stop had disabled nothing.
 func (p *stopPlay) gives(from, to playState) bool {
-	asLeft := func(key string, s FlagState) *evaluator.Flag { return s.apartFromKills(!p.hasDisabled(key)) }
-	if p.takesValues && changesValues(asLeft(p.flag, from.flag(p.flag)), asLeft(p.flag, to.flag(p.flag))) {
+	if p.takesValues && changesValues(p.asLeft(p.flag, from.flag(p.flag)), p.asLeft(p.flag, to.flag(p.flag))) {
 		return true
 	}
-	for _, serve := range []func(string, FlagState) *evaluator.Flag{asLeft, p.switchedBack} {
+	for _, serve := range []func(string, FlagState) *evaluator.Flag{p.asLeft, p.switchedBack} {
 		was, is := servedDefinitions{from, serve}, servedDefinitions{to, serve}
 		if p.onlyReduces(was, is) { // the quick comparison also spares the reductions of a flag that is too complex for exact moves
 			continue
@@ -365,6 +371,13 @@ func (p *stopPlay) gives(from, to playState) bool {
 		}
 	}
 	return false
+}
+
+// asLeft returns what a flag serves without its kill. A recurring disable is ignored only if the stop has left the flag enabled, because
+// its run would otherwise seem to enable the flag.
+func (p *stopPlay) asLeft(key string, s FlagState) *evaluator.Flag {
+	left := p.write.After.Flag(key)
+	return s.apartFromKills(left.Definition != nil && !p.hasDisabled(key) && left.apartFromKills(true).Enabled)
 }
 
 // onlyReduces reports whether the flag's own definition only moves users to the off variant, and everything that it uses stays the same.
@@ -409,7 +422,7 @@ func (p *stopPlay) switchedBack(key string, s FlagState) *evaluator.Flag {
 		f.Rules[i].Disabled = r.Disabled && !disabledByStop(r.ID)
 	}
 	s.Definition = &f
-	return s.apartFromKills(true)
+	return s.apartFromKills(before.apartFromKills(true).Enabled)
 }
 
 // changesValues reports whether a config, or a variant that two flags share, has another value.

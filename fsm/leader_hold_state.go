@@ -86,6 +86,8 @@ func (d servedDefinitions) Flag(key string) *evaluator.Flag {
 	return ifElse(f.Archived, nil, f)
 }
 
+func (d servedDefinitions) ListsKeys(segment string) bool { return d.state.view.listsKeys(segment) }
+
 // SegmentRules represents the keys that only this state lists by a rule, because a comparison assumes that the listed keys are the same.
 func (d servedDefinitions) SegmentRules(key string) (rules []evaluator.SegmentRule) {
 	if encoded := d.state.view.segmentRules(key); encoded != nil {

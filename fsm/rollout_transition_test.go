@@ -8,6 +8,7 @@ import (
 
 	"github.com/hoistflags/hoist/fsm"
 	"github.com/hoistflags/hoist/fsm/model"
+	"github.com/hoistflags/hoist/fsm/replay/stateversion"
 )
 
 // auditVerbsOf returns the verbs of the audit events that a function causes.
@@ -88,7 +89,11 @@ func TestRollout_WaitsOnceWhilePreviewHasNoMembers(t *testing.T) {
 			"blueGreen":{"preview":{"segments":["staff"]},"previewOnAbort":"keep"}}`))
 		n.mustApply(empty)
 		n.mustApply(putSegmentCommand(t, `{"key":"staff","description":"still empty"}`))
-		require.Equal(t, []string{model.EventStep, model.EventPaused}, eventKinds(n.rollout(id)), "version %d", version)
+		want := []string{model.EventStep, model.EventPaused}
+		if version >= stateversion.StopsByResult { // the candidate has lost its last user, which holds the rollout too
+			want = append(want, model.EventPaused)
+		}
+		require.Equal(t, want, eventKinds(n.rollout(id)), "version %d", version)
 
 		n.mustApply(staffed)
 		n.transitionRollout(id, model.RolloutActionAbort)

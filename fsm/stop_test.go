@@ -136,3 +136,22 @@ func TestHoldPlans_RemindsOfAResumedRequestUntilVersion14(t *testing.T) {
 		require.Equal(t, want, events[len(events)-1].Action)
 	}
 }
+
+func TestStop_IsJudgedByItsResultSinceVersion15(t *testing.T) {
+	for version, isByResult := range map[int]bool{stateversion.StopsByResult - 1: false, stateversion.StopsByResult: true} {
+		n := nodeOfVersion(t, version)
+		n.mustApply(putSegmentCommand(t, `{"key":"pilot","include":["user-1"]}`))
+		piloted := decodeFlag(t, flagServingOffToSegments("piloted", "pilot"))
+		piloted.Rules[0].Then.Variant, piloted.Default.Variant = "on", "off"
+		n.mustApply(fsm.PutFlag{Scope: dev, Flag: piloted})
+		launch := n.openEdit(friday, putFlagCommand(t, flagServingOn("piloted", "")))
+		n.mustApply(fsm.EditMembers{Scope: dev, Key: "pilot", Remove: []string{"user-1"}})
+		require.Equal(t, isByResult, n.changeRequest(dev, launch).IsHeld(), "version %d", version)
+
+		n.mustApply(putPercentageCommand(t, true, 10))
+		n.mustApply(putPercentageCommand(t, false, 10))
+		enable := n.openEdit(monday, fsm.SetEnabled{Key: "sale", Enabled: true})
+		n.mustApply(putPercentageCommand(t, false, 90))
+		require.Equal(t, isByResult, n.changeRequest(dev, enable).IsHeld(), "version %d", version)
+	}
+}

@@ -40,6 +40,8 @@ func withTranscript(t *testing.T, test func(s transcript)) {
 	})
 }
 
+var inWave = []evaluator.Clause{{Operator: evaluator.OpSegment, Values: []evaluator.Value{evaluator.String("wave")}}}
+
 func countryIn(countries ...string) []evaluator.Clause {
 	c := evaluator.Clause{Attribute: "country", Operator: evaluator.OpIn}
 	for _, country := range countries {
@@ -108,6 +110,12 @@ func (tr transcript) command(verb string, n []int) fsm.Command {
 		return tr.request(n[1], tr.setDefault(n[0]), fsm.Kill{Scope: dev, Key: "other"})
 	case "request-kill":
 		return tr.request(n[0], fsm.Kill{Scope: dev, Key: "f"})
+	case "request-unkill-parent":
+		return tr.request(n[0], fsm.Unkill{Scope: dev, Key: "parent"})
+	case "recreate":
+		put := tr.edit("f", func(*evaluator.Flag) {})
+		tr.mustApply(fsm.DeleteFlag{Scope: dev, Key: "f"})
+		return put
 	case "request-unkill":
 		return tr.request(n[0], fsm.Unkill{Scope: dev, Key: "f"})
 	case "request-parent":
@@ -129,10 +137,34 @@ func (tr transcript) command(verb string, n []int) fsm.Command {
 		return fsm.Batch{Scope: dev, Commands: []fsm.Command{
 			fsm.PutSegment{Scope: dev, Segment: &evaluator.Segment{Key: "wave", Include: firstUsers(0, n[0])}},
 			tr.edit("f", func(f *evaluator.Flag) {
-				inWave := evaluator.Clause{Operator: evaluator.OpSegment, Values: []evaluator.Value{evaluator.String("wave")}}
-				f.Rules = append(f.Rules, evaluator.Rule{ID: "wave", If: []evaluator.Clause{inWave}, Then: evaluator.Serve{Variant: serve}})
+				f.Rules = append(f.Rules, evaluator.Rule{ID: "wave", If: inWave, Then: evaluator.Serve{Variant: serve}})
 			}),
 		}}
+	case "share": // the flag other serves the segment wave too
+		return tr.edit("other", func(f *evaluator.Flag) {
+			f.Default, f.Rules = serveOnTo(0), []evaluator.Rule{{ID: "wave", If: inWave, Then: evaluator.Serve{Variant: "on"}}}
+		})
+	case "no-pilot":
+		return tr.edit("f", func(f *evaluator.Flag) { f.Rules = nil })
+	case "target": // it replaces the rules
+		return tr.edit("f", func(f *evaluator.Flag) {
+			isListed := evaluator.Clause{Attribute: "targetingKey", Operator: evaluator.OpIn}
+			for _, key := range firstUsers(0, n[0]) {
+				isListed.Values = append(isListed.Values, evaluator.String(key))
+			}
+			f.Rules = []evaluator.Rule{{ID: "targets-on", If: []evaluator.Clause{isListed}, Then: evaluator.Serve{Variant: "on"}}}
+		})
+	case "remove":
+		return fsm.EditMembers{Scope: dev, Key: "wave", Remove: firstUsers(n[0], n[1])}
+	case "empty":
+		return fsm.PutSegment{Scope: dev, Segment: &evaluator.Segment{Key: "wave"}}
+	case "opens", "closes": // every hour, at a minute
+		action := map[string]model.Action{"opens": model.ActionEnable, "closes": model.ActionDisable}[verb]
+		return schedule(model.Schedule{Action: action, Cron: fmt.Sprint(n[0], " * * * *"), Zone: "UTC"})
+	case "once-enable":
+		return schedule(model.Schedule{Action: model.ActionEnable, Start: model.Instant(tr.at(n[0]))})
+	case "request-enable":
+		return tr.request(n[0], fsm.SetEnabled{Scope: dev, Key: "f", Enabled: true})
 	case "request-add":
 		return tr.request(n[2], fsm.EditMembers{Scope: dev, Key: "wave", Add: firstUsers(n[0], n[1])})
 	case "request-remove":
@@ -299,9 +331,35 @@ func TestHold_Transcripts(t *testing.T) {
 		"unless they were blocked":      "set 100; block-list 50; request-remove 10 50 60; kill; wait 90; unkill; serves 50",
 		"a kill lets a block list grow": "set 100; block-list 10; request-add 10 50 60; kill; held 0; wait 90; unkill; serves 50",
 
-		"a kill holds a request of a prerequisite":  "set 100; set-parent 20; request-parent 80 60; kill; wait 90; unkill; serves 20",
-		"a kill holds a schedule of a prerequisite": "set 100; set-parent 20; once-parent 80 60; kill; wait 90; unkill; serves 20; resume; serves 80",
-		"a prerequisite can still be lowered":       "set 100; set-parent 80; once-parent 20 60; kill; held 0; wait 90; unkill; serves 20",
+		"a cut holds a request of a prerequisite":  "set 100; set-parent 20; request-parent 80 60; set 50; wait 90; serves 10; held 1",
+		"a cut holds a schedule of a prerequisite": "set 100; set-parent 20; once-parent 80 60; set 50; wait 90; serves 10; resume; serves 40",
+		"a prerequisite can still be lowered":      "set 100; set-parent 80; once-parent 20 60; set 50; held 0; wait 90; serves 10",
+		"a kill of a prerequisite holds its plans": "set 100; set-parent 20; once-parent 80 60; kill-parent; wait 90; unkill-parent; serves 20",
+
+		"a kill lets a prerequisite launch":    "set 100; set-parent 20; once-parent 80 60; kill; held 0; wait 90; serves 0; unkill; serves 80",
+		"a disable lets a shared segment grow": "allow-list 10; share; request-add 10 50 60; disable; held 0; wait 90; enable; serves 50",
+		"a cut does not":                       "allow-list 10; share; request-add 10 50 60; narrow; wait 90; serves 10; resume; serves 50",
+
+		"an emptied segment holds":            "no-pilot; allow-list 10; request 100 60; remove 0 10; wait 90; serves 0; resume; serves 100",
+		"so does an empty list":               "no-pilot; allow-list 10; once 100 60; empty; wait 90; serves 0; held 1",
+		"and the last target":                 "target 10; once 100 60; no-pilot; wait 90; serves 0; resume; serves 100",
+		"fewer members hold nothing":          "no-pilot; allow-list 10; request 100 60; remove 0 9; wait 90; serves 100",
+		"nor do fewer targets":                "target 10; once 100 60; target 1; wait 90; serves 100",
+		"nor does an emptied second group":    "allow-list 10; request 100 60; empty; wait 90; serves 100",
+		"nor does the planned end of a pilot": "no-pilot; allow-list 10; request-remove 0 10 30; request 100 60; wait 90; serves 100",
+
+		"a recurring disable is not held": "set 100; disable; opens 10; closes 40; wait 20; disable; held 1; wait 80; serves 0; resume; " +
+			"wait 140; serves 100; wait 170; serves 0",
+
+		"a raise holds a planned unkill":        "set 25; kill; request-unkill 60; set 90; held 1; wait 70; serves 0; resume; serves 90",
+		"and a planned enable":                  "set 25; disable; request-enable 60; set 90; wait 70; serves 0; resume; serves 90",
+		"and a schedule that enables":           "set 25; disable; once-enable 60; set 90; wait 70; serves 0; resume; serves 90",
+		"and the unkill of a prerequisite":      "set 25; kill-parent; request-unkill-parent 60; set 90; wait 70; serves 0; resume; serves 90",
+		"a resumed enable survives other edits": "set 25; disable; once-enable 60; set 90; held 1; resume; describe; wait 70; serves 90",
+		"a first enable is not held":            "disable; recreate; once-enable 60; set 90; held 0; wait 70; serves 90",
+		"a raise up to the stop holds nothing":  "set 25; kill; set 5; request-unkill 60; set 20; held 0; wait 70; serves 20",
+		"a shared plan holds a planned unkill": "allow-list 10; share; request-add 10 50 40; request-kill 30; request-unkill 60; " +
+			"wait 35; held 0; wait 70; serves 0; resume; serves 50",
 
 		"a maintenance ends":            "set 25; request-kill 30; request-unkill 60; wait 40; serves 0; held 0; wait 70; serves 25",
 		"unless a kill interrupts it":   "set 25; request-kill 30; request-unkill 60; wait 40; kill; wait 70; serves 0; resume; serves 25",

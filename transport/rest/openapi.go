@@ -152,7 +152,7 @@ func parameters(query map[string]jsontext.Value) document {
 			"The value `true` confirms a write that deletes or archives a flag that may be in use, or that restores a version which "+
 				"serves what a kill has turned off."),
 		"KeepPlans": header(auth.HeaderKeepPlans,
-			"If the write only removes or narrows a rule: `true` lets the plans of the flag continue, and `false` holds them."),
+			"If the write only removes a rule or its users: `true` lets the plans of the flag continue, and `false` holds them."),
 		"Match": header("If-Match",
 			"The write fails with 412 unless the object has this ETag. The value * requires only that the object exists."),
 		"NoneMatch": header("If-None-Match", "The ETag of an earlier response; returns 304 if nothing changed."),

@@ -14,6 +14,7 @@ const (
 	CodeAbortedBefore = "aborted-before"
 	CodeSeveralKills  = "several-kills"
 	CodeWeakenedKill  = "weakened-kill"
+	CodeEndsStop      = "ends-stop"
 	CodeUnusedSegment = "segment.unused"
 	CodeHoldsPlans    = "holds-plans" // also the code of an error
 	CodeKeepsPlans    = "keeps-plans"

@@ -171,7 +171,7 @@ func TestRevert_ReportsItsDiffOnce(t *testing.T) {
 		if changes == 0 {
 			applyFirstAttemptConcurrently(f)
 		}
-		out, err := f.History.Revert(t.Context(), f.request(f.admin), dev, then)
+		out, err := f.History.Revert(t.Context(), f.request(f.admin, &writeOptions{Confirmed: true}), dev, then)
 		require.NoError(t, err)
 		require.Len(t, out.GetChanges(), changes)
 		require.True(t, out.GetReceipt().GetChanged())

@@ -191,10 +191,9 @@ func TestHold_PassesToTheRequestThatSupersedesIt(t *testing.T) {
 func TestHold_IsListedForTheFlagsThatDependOnItsItems(t *testing.T) {
 	t.Parallel()
 	f := newFixture(t)
-	dependent := flagServing(t, "receipts", "on")
-	dependent.Prerequisites = []evaluator.Prerequisite{{Flag: "checkout", Variants: []string{"on"}}}
-	f.putFlags(dev, flagServing(t, "checkout", "off"), dependent)
-	id := f.scheduleApproved(1, fsm.PutFlag{Scope: dev, Flag: flagServing(t, "checkout", "on")})
+	f.apply(fsm.PutSegment{Scope: dev, Segment: segmentOfKeys("pilot", "ann")})
+	f.putFlags(dev, flagForSegment(t, "receipts", "pilot"))
+	id := f.scheduleApproved(1, fsm.EditMembers{Scope: dev, Key: "pilot", Add: []string{"bob"}})
 	require.Empty(t, operations.ListPlannedWrites(f.state(), f.env(dev), "receipts", ""))
 
 	f.apply(fsm.Kill{Scope: dev, Key: "receipts"})

@@ -26,7 +26,7 @@ func (wr *writer) checkConfirmed(ctx context.Context, w *checkedWrite, p fsm.Pro
 	if o.GetConfirmed() || o.GetDryRun() {
 		return nil
 	}
-	risks := liftedStops(w, built)
+	risks := append(liftedStops(w, built), wr.releasesToConfirm(ctx, w, p, built, shaped)...)
 	if o.GetChangeTitle() == "" && o.GetChangeId() == "" {
 		risks = append(risks, wr.risksToConfirm(ctx, w, p, built, shaped)...)
 	}

@@ -69,6 +69,10 @@ func (tr *editTranscript) run(statement string) {
 
 func (tr *editTranscript) perform(verb string, n []int) error {
 	ctx, req := tr.t.Context(), tr.fixture.request(tr.admin)
+	confirmed := &writeOptions{Confirmed: true} // for the enables, which follow raises of the disabled flag
+	if strings.HasPrefix(verb, "enable") {
+		req = tr.fixture.request(tr.admin, confirmed)
+	}
 	switch verb {
 	case "set":
 		return tr.set(n[0], &writeOptions{})
@@ -172,7 +176,7 @@ func (tr *editTranscript) perform(verb string, n []int) error {
 	case "unkill":
 		tr.apply(fsm.Unkill{Scope: dev, Key: "pay"})
 	case "disable", "enable":
-		tr.mustSetEnabled(dev, "pay", verb == "enable")
+		tr.mustSetEnabled(dev, "pay", verb == "enable", confirmed)
 	case "disable-rule", "enable-rule":
 		flag := tr.storedFlag(dev, "pay")
 		flag.Rules[0].Disabled = verb == "disable-rule"
@@ -359,11 +363,12 @@ func TestEditUnderOverride_AnEnableForFewUsersReleasesNoSchedule(t *testing.T) {
 	})
 }
 
-func TestStop_CountsIndividualTargetsOnlyInARevert(t *testing.T) {
+func TestStop_CountsIndividualTargetsInARevertOrIfTheyAreTheLastUsers(t *testing.T) {
 	t.Parallel()
 	runEditTranscripts(t, map[string]string{
-		"a revert": "backup; target; plan 60 4; revert; wait 5; serves 0; held 1",
-		"an edit":  "target; plan 60 4; untarget; wait 5; serves 60",
+		"a revert":      "set 10; backup; target; plan 60 4; revert; wait 5; serves 10; held 1",
+		"an edit":       "set 10; target; plan 60 4; untarget; wait 5; serves 60",
+		"the last user": "target; plan 60 4; untarget; wait 5; serves 0; held 1",
 	})
 }
 

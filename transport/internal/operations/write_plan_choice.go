@@ -11,7 +11,7 @@ import (
 	"github.com/hoistflags/hoist/transport/internal/warnings"
 )
 
-// This file implements WriteOptions.keep_plans: the author of a write that only removes or narrows rules chooses whether plans continue.
+// This file implements WriteOptions.keep_plans: the author of a write that only removes rules or users chooses whether plans continue.
 
 // setPlanChoice copies the option into the proposal of a command that can use it. A kill, for example, always holds.
 func setPlanChoice(w *checkedWrite, p *fsm.Proposal, cmd fsm.Command) error {
@@ -19,7 +19,7 @@ func setPlanChoice(w *checkedWrite, p *fsm.Proposal, cmd fsm.Command) error {
 		return nil
 	}
 	switch c := cmd.(type) {
-	case fsm.PutFlag, fsm.Batch, fsm.OpenChange, fsm.EditChange, fsm.OpenPromotion:
+	case fsm.PutFlag, fsm.PutSegment, fsm.EditMembers, fsm.Batch, fsm.OpenChange, fsm.EditChange, fsm.OpenPromotion:
 		p.KeepsPlans = true
 	case fsm.TransitionChange:
 		p.KeepsPlans = c.Action == fsm.ChangeActionApprove

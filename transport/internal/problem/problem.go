@@ -55,6 +55,7 @@ const (
 	Guard         Code = "guard"                 // a guard is ignored, doubtful or still running
 	FailedBefore  Code = "failed-before"         // the write serves again what has failed a guard or a rollout
 	WeakenedKill  Code = phrase.CodeWeakenedKill // an object may serve what a kill has turned off
+	EndsStop      Code = phrase.CodeEndsStop     // the end of a stop releases a later raise, or reverts another user's stop
 	Held          Code = "held"                  // a stop holds a plan
 	KeptOff       Code = "kept-off"              // an emergency stop left a rollout or an experiment in effect
 	UnknownLogin  Code = "unknown-login"         // a request needs a second approver

@@ -11,7 +11,7 @@ import (
 	"github.com/hoistflags/hoist/transport/internal/problem"
 )
 
-// This file shows authors and approvers the choice between keeping and holding the plans of a flag whose rule is removed or narrowed.
+// This file shows authors and approvers the choice between keeping and holding the plans of a flag that loses a rule, or its users.
 
 // OfKeepablePlans returns the warning about the plans for which the author of a write has that choice, if there are any.
 func OfKeepablePlans(plans []fsm.HeldPlan, areKept bool) problem.List {
@@ -19,9 +19,9 @@ func OfKeepablePlans(plans []fsm.HeldPlan, areKept bool) problem.List {
 	case len(plans) == 0:
 		return nil
 	case areKept:
-		return problem.List{problem.New(problem.KeepsPlans, "this removes or narrows a rule, and keeps %s running", planNames(plans))}
+		return problem.List{problem.New(problem.KeepsPlans, "this removes a rule or its users, and keeps %s running", planNames(plans))}
 	}
-	return problem.List{problem.New(problem.HoldsPlans, "this only removes or narrows a rule, but it holds %s", planNames(plans))}
+	return problem.List{problem.New(problem.HoldsPlans, "this only removes a rule or its users, but it holds %s", planNames(plans))}
 }
 
 // planChoiceWarnings returns that warning for a dry run, and for the request that a write leaves pending.

@@ -28,9 +28,10 @@ type Write struct {
 	// Set by SetCommand, which a replay usually skips.
 	Before        *fsm.State // from which the command was built
 	Target        model.Target
-	Launch        fsm.Command // the command, if MayLaunch reports true for it
-	IsUrgent      bool        // its caller must not wait for any check
-	ChecksClients bool        // false for an urgent write, and for the draft of a promotion
+	Launch        fsm.Command  // the command, if MayLaunch reports true for it
+	IsUrgent      bool         // its caller must not wait for any check
+	ChecksClients bool         // false for an urgent write, and for the draft of a promotion
+	Releases      problem.List // see OfReleases
 	commandSummary
 
 	KeepablePlans []fsm.HeldPlan // of the dry run of a direct write; see fsm.State.KeepablePlans
@@ -106,6 +107,10 @@ func (w *Write) SetCommand(state *fsm.State, cmd fsm.Command) {
 	w.commandWarnings = append(w.commandWarnings, endDateWarnings(state, cmd, w.Options.GetStartAt())...)
 	if env, ok := w.EnvironmentBefore(); ok && isBatch {
 		w.commandWarnings = append(w.commandWarnings, OfSeveralKills(env, batch.Commands)...)
+	}
+	if env, ok := w.EnvironmentBefore(); ok {
+		w.Releases = OfReleases(state, env, w.Caller.Actor, cmd)
+		w.commandWarnings = append(w.commandWarnings, w.Releases...)
 	}
 	if ship, ok := cmd.(fsm.TransitionExperiment); ok && ship.Action == model.ExperimentShip {
 		w.ship = ship

@@ -93,7 +93,7 @@ for (const [choice, status] of [
     const page = await open();
     await page.getByRole("button", { name: /^Edit rule 1/ }).click();
     await button(page, "Remove rule 1").click();
-    await page.getByText("This only removes or narrows a rule, but it holds schedule").waitFor();
+    await page.getByText("This only removes a rule or its users, but it holds schedule").waitFor();
     await button(page, "Save").click();
     await page.getByText("Choose whether the plans keep running.").waitFor();
     await assertAccessible(page);

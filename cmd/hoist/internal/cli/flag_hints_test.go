@@ -28,7 +28,7 @@ func TestFlagWrite_PrintsHintIfWriteHasNoEffect(t *testing.T) {
 		{"flag set launch --default on", ""},
 		{"flag kill banner", ""},
 		{"flag set banner --default on", "while the flag is killed: hoist flag unkill banner"},
-		{"flag unkill banner", ""},
+		{"flag unkill banner --yes", ""},
 		{"flag archive banner", ""},
 		{"flag set banner --owner ann", "hoist flag archive banner --undo"},
 		{"flag create timeout --kind config --type number --value 1", ""},

@@ -22,6 +22,9 @@ func Confirming(c *cobra.Command, question string) *cobra.Command {
 	return c
 }
 
+// EndingStop is the question of [Confirming] for a command that can unkill or enable a flag.
+const EndingStop = "releasing a raise that was written during a kill or disable"
+
 // PrepareConfirmation notes whether a command has --yes, and whom Confirm can ask. Commands that Changing has set up need not call it.
 func (a *App) PrepareConfirmation(cmd *cobra.Command, w *Writing) {
 	w.confirmed, _ = cmd.Flags().GetBool("yes") // false for a command without that option
@@ -43,8 +46,10 @@ const withYes = "the same command with --yes"
 func (a *App) confirmRejected(ctx context.Context, w *Writing, rejection *hoistv1.Problem) error {
 	try := withYes
 	if instead := rejection.GetCommand(); instead != "" {
-		instead += " -e " + output.ShellWord(rejection.GetEnvironment()) + a.Target.Options
-		try = failure.Step(instead, rejection.GetRemedy()+"; or "+withYes)
+		if env := rejection.GetEnvironment(); env != "" { // a request or a promotion is found by its ID
+			instead += " -e " + output.ShellWord(env)
+		}
+		try = failure.Step(instead+a.Target.Options, rejection.GetRemedy()+"; or "+withYes)
 	}
 	return a.confirm(ctx, w, output.WithLocalTimes(output.Escaped(rejection.GetMessage(), ""), rejection.GetTimes()), try)
 }

@@ -14,9 +14,9 @@ import (
 
 const keepPlansOption = "keep-plans"
 
-// KeepingPlans adds --keep-plans to a write command that can remove or narrow a rule.
+// KeepingPlans adds --keep-plans to a write command that can remove a rule or its users.
 func KeepingPlans(c *cobra.Command) *cobra.Command {
-	c.Flags().Bool(keepPlansOption, false, "do not hold the plans of a flag that only loses a rule, or a part of a rule's users")
+	c.Flags().Bool(keepPlansOption, false, "do not hold the plans of a flag that only loses a rule, or users of a rule")
 	return c
 }
 

@@ -30,7 +30,14 @@ var flagFields = append(fieldsOf[evaluator.Flag](map[string]trait{
 		typ:         boolValue,
 		traits:      local,
 		description: "Allows deleting or archiving the flag although applications may still evaluate it.",
-	})
+	}, forceEnableField)
+
+var forceEnableField = field{
+	name:        "force_enable",
+	typ:         boolValue,
+	traits:      local,
+	description: "Allows enabling the flag although it was raised while it was disabled.",
+}
 
 var flagType = &objectType{
 	name:        "flag",
@@ -191,7 +198,10 @@ func putFlag(ctx context.Context, a *api, w *write) error {
 		return killedError(flag.Key, "change what the kill serves")
 	}
 	options := w.options()
-	options.Confirmed, options.NamedPaths = w.planned.isTrue(forceField.name), w.merge.GetNamedPaths()
+	options.Confirmed, options.NamedPaths = w.planned.isTrue(forceEnableField.name), w.merge.GetNamedPaths()
+	if flag.Archived {
+		options.Confirmed = w.planned.isTrue(forceField.name)
+	}
 	options.KeepPlans = new(false) // like an apply of flag files, it holds the plans of a flag whose rule it removes
 	done, err := a.flags.Put(ctx, &hoistv1.PutFlagRequest{
 		Environment: w.planned.text("environment"),
@@ -199,6 +209,10 @@ func putFlag(ctx context.Context, a *api, w *write) error {
 		Merged:      w.merge.GetIsOverridden(),
 		Write:       options,
 	})
+	if detail := client.Info(err).GetDetail(); detail.GetCode() == phrase.CodeUnconfirmed && !flag.Archived {
+		return &rejection{"Enabling flag " + flag.Key + " releases a raise",
+			detail.GetMessage() + ". To enable it anyway, apply once with force_enable = true."}
+	}
 	if err != nil {
 		return explainInUse(flag.Key, err)
 	}

@@ -146,6 +146,20 @@ func TestFlag_CutsAWindowOnlyByALowerValue(t *testing.T) {
 	require.Contains(t, served(), "red")
 }
 
+func TestFlag_RaisedWhileDisabledNeedsForceEnable(t *testing.T) {
+	w := newWorkspace(t)
+	w.writeConfig(rolloutFlagsConfig)
+	w.apply()
+	w.replaceInConfig(`enabled     = true`, `enabled     = false`, `jsonencode("red")`, `jsonencode("green")`)
+	w.apply()
+	w.replaceInConfig(`enabled     = false`, `enabled     = true`)
+	require.Contains(t, w.requireApplyFails().errors["hoist_flag.color"], "force_enable = true")
+	require.NotContains(t, w.runCLI("eval", "color", "--user", "ann"), "green")
+	w.replaceInConfig(`off         = "red"`, "off = \"red\"\nforce_enable = true")
+	w.apply()
+	require.Contains(t, w.runCLI("eval", "color", "--user", "ann"), "green")
+}
+
 func TestFlag_KeepsLiveAndCompletedRollouts(t *testing.T) {
 	w := newWorkspace(t)
 	w.writeConfig(rolloutFlagsConfig)

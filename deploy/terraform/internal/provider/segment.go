@@ -76,10 +76,12 @@ func putSegment(ctx context.Context, a *api, w *write) error {
 	if err != nil {
 		return err
 	}
+	options := w.options()
+	options.KeepPlans = new(false) // like an apply of flag files, it holds the plans of a flag that loses its last user
 	done, err := a.segments.Put(ctx, &hoistv1.PutSegmentRequest{
 		Environment: w.planned.text("environment"),
 		Segment:     wire.EncodeSegment(segment),
-		Write:       w.options(),
+		Write:       options,
 	})
 	w.record(done.GetReceipt())
 	return err

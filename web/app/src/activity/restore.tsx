@@ -27,7 +27,7 @@ import { useLoaded } from "../server/loaded";
 import { missingRole } from "../shared/permissions";
 
 /** The server rejects a restore or a revert with one of these warnings, unless its author has confirmed it. */
-export const confirmedCodes = ["weakened-kill", "in-use", "possibly-in-use", "usage-unknown"];
+export const confirmedCodes = ["weakened-kill", "ends-stop", "in-use", "possibly-in-use", "usage-unknown"];
 
 /** withoutKeys returns a flag without some of its individual targets, or a segment without some of its keys. */
 function withoutKeys(definition: FlagJson & SegmentJson, keys: string[]): FlagJson & SegmentJson {

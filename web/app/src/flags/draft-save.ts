@@ -139,7 +139,7 @@ async function titleOf(env: string, draft: Draft): Promise<string> {
   return title || flagTitle(saved, definitionOf(draft)) + periodText(draft);
 }
 
-async function sendDraft(env: string, draft: Draft): Promise<Written & { state?: FlagStateJson }> {
+async function sendDraft(env: string, draft: Draft, endsStop: boolean): Promise<Written & { state?: FlagStateJson }> {
   const { base, request } = draft;
   const comment = draft.comment?.trim() ?? "";
   const shown = shownFlags(env, [draft.flag.key ?? ""]);
@@ -147,7 +147,8 @@ async function sendDraft(env: string, draft: Draft): Promise<Written & { state?:
   const proposal = await proposalFor(request, title, request?.hasGeneratedTitle);
   if (!needsSchedules(draft)) {
     const isDisable = onlySwitches(draft) && !draft.switched && draft.later === undefined; // it always runs
-    return writeEdit(env, draft, { expectedRevision: isDisable ? undefined : base.revision, comment }, proposal);
+    const confirmed = endsStop || undefined;
+    return writeEdit(env, draft, { expectedRevision: isDisable ? undefined : base.revision, comment, confirmed }, proposal);
   }
   await requireUnchanged([shown]); // a new schedule has no revision to expect
   if (request && cancelsRequest(draft)) {
@@ -156,15 +157,18 @@ async function sendDraft(env: string, draft: Draft): Promise<Written & { state?:
     await write("ChangeService/Move", { id: request.id, move: "cancel", comment: `Replaced by: ${title}` });
     const { key = "" } = draft.flag;
     keepDraft(env, key, { ...(draftOf(env, key) ?? draft), request: undefined });
-    return writeSchedules(env, draft, { comment }, title).catch((e: unknown) => {
+    return writeSchedules(env, draft, { comment, confirmed: endsStop || undefined }, title).catch((e: unknown) => {
       throw new Error(`“${request.title}” was cancelled, but the new plan was not saved. Submit it again. ${errorText(e)}`, { cause: e });
     });
   }
-  return writeSchedules(env, draft, { comment }, proposal);
+  return writeSchedules(env, draft, { comment, confirmed: endsStop || undefined }, proposal);
 }
 
-/** save writes the draft, or proposes it if it needs approval. A failure is stored in the draft. Edits made during the request are kept. */
-export async function save(env: string, key: string): Promise<void> {
+/**
+ * save writes the draft, or proposes it if it needs approval. A failure is stored in the draft. Edits made during the request are kept.
+ * endsStop confirms that warning, which the bar must show.
+ */
+export async function save(env: string, key: string, endsStop: boolean): Promise<void> {
   const draft = draftOf(env, key);
   if (!draft || draftProblems(draft.flag, draft.base.flag).length > 0 || timingProblem(env, draft)) {
     return;
@@ -174,7 +178,7 @@ export async function save(env: string, key: string): Promise<void> {
   try {
     await rejectMistakes(() => dryRun("FlagService/Put", { environment: env, flag }), flag.rules, draft.base.flag?.rules);
     const startAt = startOf(draft.later);
-    const { state, receipt, proposed } = await sendDraft(env, draft);
+    const { state, receipt, proposed } = await sendDraft(env, draft, endsStop);
     const current = draftOf(env, key);
     if (!current || current.flag === draft.flag) {
       keepDraft(env, key, undefined);

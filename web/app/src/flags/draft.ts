@@ -76,6 +76,8 @@ export interface SegmentDraft {
   /** The typed start time, or undefined for now. */
   later?: string;
   request?: EditedRequest;
+  /** Whether plans continue although a flag loses its last user. It is undefined until the author has chosen. */
+  keepPlans?: boolean;
   /** A save was sent, and has had no definite response. */
   unconfirmed?: boolean;
   /** Set in a large draft from the browser's storage, whose segment and base have no keys. See compact-draft.ts. */

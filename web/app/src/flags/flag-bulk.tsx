@@ -10,6 +10,7 @@ import { createBulkWrite } from "./bulk-write";
 import { zoneOf } from "../shared/local-time";
 import { Fact } from "../parts/basics";
 import { errorText, openDialog, toast } from "../parts/dialog";
+import { EndedStops } from "../parts/ended-stops";
 import { ErrorMessage, ListField, TextField } from "../parts/fields";
 import { PagedNames } from "../parts/paged";
 import { type Later, startOf, WhenField } from "../parts/when-field";
@@ -17,7 +18,7 @@ import { whyNotAllowed } from "../shared/permissions";
 import { targetsOf } from "../shared/promotion-paths";
 import { laterTargets, promotedItems } from "../reviews/promotion-plan";
 import { warningsOf } from "../server/problems";
-import { actionLabel, riskOf } from "../shared/risk";
+import { actionLabel, endsStop, riskOf } from "../shared/risk";
 import { shownFlags } from "../shared/shown-objects";
 import { environments, flags } from "../server/store";
 import { dryRunAt, isProtected, reportWriteAt, write, writeAt } from "../server/write";
@@ -83,6 +84,7 @@ export function switchFlags(env: string, selected: string[], enabled: boolean, d
             </Fact>
           </ul>
         )}
+        <EndedStops warnings={warnings.value} />
         <WhenField id="switch-at" later={later.value} change={(time) => (later.value = time)} />
       </>
     ),
@@ -99,7 +101,10 @@ export function switchFlags(env: string, selected: string[], enabled: boolean, d
       const written = await writeAt(
         startAt,
         "FlagService/SetEnabled",
-        { ...request, write: { comment, startZone: later.value && zoneOf(later.value) } },
+        {
+          ...request,
+          write: { comment, confirmed: warnings.value.some(endsStop) || undefined, startZone: later.value && zoneOf(later.value) },
+        },
         title,
       );
       done();

@@ -31,6 +31,7 @@ import { Unsaved, useDraftCheck } from "./unsaved";
 import { LastEvaluated, Usage } from "./usage";
 import { ConfigValue, Schema, Variants } from "./variants";
 import { Timeline } from "./timeline-panel";
+import { endsStop } from "../shared/risk";
 import { save } from "./draft-save";
 import { warningsOf } from "../server/problems";
 import { removeFlags } from "./flag-removal";
@@ -262,7 +263,7 @@ function FlagScreen({ env, state }: Props) {
   const busy = isWritePending(subject);
   const submit = () => {
     if (!busy && state.revision === draft?.base.revision) {
-      void trackWrite(subject, () => save(env, key));
+      void trackWrite(subject, () => save(env, key, warningsOf(check.data?.receipt).some(endsStop)));
     }
   };
   const targeting = tab === "" && !config;

@@ -7,10 +7,11 @@ import { actorName, Fact, Icon, When } from "../parts/basics";
 import { causeText, openDialog, toast } from "../parts/dialog";
 import { LoadState } from "../parts/load-state";
 import { PagedNames } from "../parts/paged";
+import { EndedStops } from "../parts/ended-stops";
 import { ResumeChoice } from "./resume-choice";
 import { allPlannedChanges, plannedChangesOf, PlannedList } from "./planned-labels";
 import { asSentence, describeWarning, warningsOf } from "../server/problems";
-import { actionLabel, riskOf } from "../shared/risk";
+import { actionLabel, endsStop, riskOf } from "../shared/risk";
 import { namingFlags, WriteEffect } from "../parts/effect";
 import { useTimeline } from "./timeline";
 import { shownFlags } from "../shared/shown-objects";
@@ -264,6 +265,7 @@ export function unkill(env: string, keys: string[], done?: () => void): void {
     more: () => (
       <>
         {isBulk ? <AfterBulkUnkill env={env} keys={keys} severalKills={severalKills()} /> : <AfterUnkill env={env} flag={subject} />}
+        <EndedStops warnings={warnings.value} />
         {hasHeldPlan() && <ResumeChoice value={resumes.value} change={(value) => (resumes.value = value)} warnings={warnings.value} />}
       </>
     ),
@@ -276,7 +278,7 @@ export function unkill(env: string, keys: string[], done?: () => void): void {
     },
     shows: [shownFlags(env, keys)],
     act: async (comment) => {
-      const confirmed = severalKills().length > 0;
+      const confirmed = severalKills().length > 0 || warnings.value.some(endsStop);
       const resume = resumes.value;
       const { state, receipt } = await write("FlagService/Unkill", { ...request, resume, write: { comment, confirmed } }, proposal);
       cacheFlag(env, state);

@@ -2,7 +2,7 @@
 import { signal } from "@preact/signals";
 import { useMemo, useState } from "preact/hooks";
 import { navigate, screen } from "../shared/address";
-import { api } from "../server/api";
+import { api, isUnconfirmed } from "../server/api";
 import type { ChangedItemJson } from "../api/hoist/v1/change_pb";
 import type { CreatePromotionRequestJson, PromotionJson } from "../api/hoist/v1/promotion_pb";
 import type { SegmentJson } from "../api/hoist/v1/segment_pb";
@@ -286,7 +286,15 @@ export async function promote(selection: Selection, notes: string, edited?: Prom
   if (startAt) {
     return `Promotion scheduled for ${formatInstant(startAt)}.`;
   }
-  await write("PromotionService/Move", { id, move: "execute" });
+  try {
+    await write("PromotionService/Move", { id, move: "execute" });
+  } catch (e) {
+    if (!isUnconfirmed(e)) {
+      throw e;
+    }
+    navigate(screen({ review: id }));
+    return `Not promoted to ${target} yet. Read the warnings of the promotion, and apply it.`;
+  }
   return `${picked.length === 1 ? picked[0]?.key : counted(picked.length, "flag")} promoted to ${target}.`;
 }
 

@@ -17,6 +17,7 @@ import { missingRole, roles } from "../shared/permissions";
 import { policyValue } from "../settings/policy";
 import { describeFailure, describeWarning } from "../server/problems";
 import { allows, startsLater, validApprovals } from "../shared/review-status";
+import { endsStop } from "../shared/risk";
 import { shownChange } from "../shared/shown-objects";
 import { dryRun, isProtected, reportWrite, write } from "../server/write";
 import { WriteEffect, Effect } from "../parts/effect";
@@ -37,13 +38,16 @@ const results = {
 
 type Action = keyof typeof results;
 
+/** confirmationOf confirms the end of a stop if the page of the request shows that warning. */
+const confirmationOf = (change: ChangeJson) => (change.warningDetails?.some(endsStop) ? { confirmed: true } : undefined);
+
 /** send includes the hash of the displayed diff, so that the server rejects the action if the diff has changed. */
 async function send(change: ChangeJson, move: Action, comment: string, keepPlans = false): Promise<ChangeJson | undefined> {
   if (move === "validate") {
     await write("PromotionService/Move", { id: change.id, move });
     return undefined;
   }
-  const options = move === "approve" && keepPlans ? { keepPlans } : undefined;
+  const options = move === "approve" && keepPlans ? { keepPlans } : confirmationOf(change);
   return (await write("ChangeService/Move", { id: change.id, move, comment, diffHash: change.diffHash, write: options })).change;
 }
 
@@ -100,7 +104,7 @@ function confirmSchedule(change: ChangeJson, done: () => void): void {
         throw new Error("Enter a time in the future.");
       }
       const move = { id: change.id, move: "schedule", scheduledAt, timezone: zoneOf(time.value), diffHash: shown.value.diffHash };
-      const { change: moved } = await write("ChangeService/Move", move);
+      const { change: moved } = await write("ChangeService/Move", { ...move, write: confirmationOf(change) });
       const result = moved?.hold ? "Still held, and planned" : moved?.status === "PENDING" ? "Proposed" : "Scheduled";
       toast.value = { text: `${result} for ${formatInstant(scheduledAt)}: ${change.title}` };
       done();

@@ -20,12 +20,12 @@ export interface SegmentWrite {
 
 const countKeys = (...lists: (string[] | undefined)[]) => lists.reduce((sum, list) => sum + (list?.length ?? 0), 0);
 
-export function planSegmentWrite(environment: string, { segment, base, later, request }: SegmentDraft): SegmentWrite {
+export function planSegmentWrite(environment: string, { segment, base, later, request, keepPlans }: SegmentDraft): SegmentWrite {
   const total = countKeys(segment.include, segment.exclude);
   // An incremental edit would be added to the content of an edited request, and not replace it.
   const edit = total > maxKeysOfPut && !request ? incrementalEdit(base.segment ?? {}, segment) : undefined;
   const send = (given: WriteOptionsJson, proposal: Proposal) => {
-    const options = { ...given, startZone: later && zoneOf(later) };
+    const options = { ...given, keepPlans, startZone: later && zoneOf(later) };
     if (edit) {
       return writeAt(startOf(later), "SegmentService/EditMembers", { ...edit, environment, write: options }, proposal);
     }

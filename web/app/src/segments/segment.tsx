@@ -30,6 +30,7 @@ import { environment, currentEnv } from "../server/store";
 import { segmentTitle } from "../flags/titles";
 import { canApplyOnApproval, isProtected, reportWriteAt, showProposal } from "../server/write";
 import { DraftBar } from "../flags/draft-bar";
+import { isPlanChoice, PlanChoice } from "../parts/plan-choice";
 import { GuardNotice } from "../flags/draft-guard";
 import { effectOf, PreviewedEffect, usePreview, withoutStale } from "../parts/effect";
 import { SegmentHistory } from "../activity/history";
@@ -135,7 +136,7 @@ function SegmentEditor({ env, segmentKey: key }: { env: string; segmentKey: stri
   const blocked = overtaken || Boolean(incomplete || whenError(later));
   const planned = useMemo(
     () => (stored && !blocked ? planSegmentWrite(env, stored) : undefined),
-    [stored?.segment, stored?.base, stored?.request?.id, later, blocked],
+    [stored?.segment, stored?.base, stored?.request?.id, stored?.keepPlans, later, blocked],
   );
   const { preview, request: requestPreview } = useDraftEffect(planned);
   const loadState = <LoadState of={{ data: state, error, reload: () => void reload() }} what={`segment ${key}`} />;
@@ -162,6 +163,7 @@ function SegmentEditor({ env, segmentKey: key }: { env: string; segmentKey: stri
   const mistakes = mistakesIn(findings, draft.rules, saved.rules);
   const problems = [...(failure?.problems ?? []), ...mistakes];
   const warnings = findings.filter((w) => !mistakes.includes(w));
+  const planChoice = findings.find(isPlanChoice);
   const obstacle = incomplete?.message ?? (whenError(later) || describeProblems(mistakes, draft.rules));
   const proposes = stored?.request?.needsApproval || (preview.data?.proposed ?? isProtected(env));
   const setDraft = (segment: SegmentJson | undefined, from = base) => {
@@ -212,7 +214,9 @@ function SegmentEditor({ env, segmentKey: key }: { env: string; segmentKey: stri
   };
   const submit = (e: Event) => {
     e.preventDefault();
-    if (!busy && stored && planned) {
+    if (planChoice && stored?.keepPlans === undefined) {
+      setFailure({ error: "Choose whether the plans keep running.", problems: [] });
+    } else if (!busy && stored && planned) {
       void trackWrite(subject, () => save(stored, planned));
     }
   };
@@ -343,7 +347,7 @@ function SegmentEditor({ env, segmentKey: key }: { env: string; segmentKey: stri
               !overtaken && <PreviewedEffect of={withoutStale(preview)} />
             )
           }
-          warnings={preview.data?.warnings}
+          warnings={preview.data?.warnings.filter((w) => !isPlanChoice(w))}
           details={() => (
             <Diff kind="segment" before={skipsKeys ? withoutKeys(saved) : saved} after={skipsKeys ? withoutKeys(draft) : draft} />
           )}
@@ -353,6 +357,13 @@ function SegmentEditor({ env, segmentKey: key }: { env: string; segmentKey: stri
                 <ul class="facts">
                   <GuardNotice length={preview.data.guard} />
                 </ul>
+              )}
+              {planChoice && (
+                <PlanChoice
+                  warning={planChoice}
+                  keepPlans={stored.keepPlans}
+                  change={(keepPlans) => keepSegment(env, key, { ...stored, keepPlans })}
+                />
               )}
               {overtaken && (
                 <MergeNotice

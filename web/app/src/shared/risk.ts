@@ -29,6 +29,9 @@ export function riskOf(state: FlagStateJson, flag: FlagJson, warnings?: ProblemJ
   return hasExceptions ? "Release to all other users" : "Release to everyone";
 }
 
+/** endsStop reports whether a warning names a stop whose end the author must confirm. */
+export const endsStop = ({ code }: ProblemJson): boolean => code === "ends-stop";
+
 /** scheduleRisk is riskOf for the edit that schedules make to a flag together. */
 export function scheduleRisk(flag: FlagJson, ...schedules: ScheduleJson[]): string | undefined {
   const enabled = flag.enabled || schedules.some((s) => s.action === "ENABLE");

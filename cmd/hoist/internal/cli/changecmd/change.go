@@ -19,6 +19,8 @@ import (
 	hoistv1 "github.com/hoistflags/hoist/transport/api/hoist/v1"
 )
 
+const endingUnapproved = "ending a stop with a request that needs no approval"
+
 // Change returns the "hoist change" command.
 func Change(a *command.App) *cobra.Command {
 	c := command.Noun(
@@ -37,9 +39,9 @@ func Change(a *command.App) *cobra.Command {
 		transitionCommand(a, changeWorkflow, "approve", "Approve the diff of a change request; its author cannot approve it", "approved"),
 		transitionCommand(a, changeWorkflow, "request-changes", "Return a change request to its author; requires --comment", "sent back"),
 		transitionCommand(a, changeWorkflow, "reject", "Reject a change request; requires --comment", "rejected"),
-		transitionCommand(a, changeWorkflow, "apply", "Apply an approved change request", "applied"),
+		command.Confirming(transitionCommand(a, changeWorkflow, "apply", "Apply an approved change request", "applied"), endingUnapproved),
 		resumeCommand(a),
-		scheduleTransitionCommand(a, changeWorkflow, "Apply an approved change request at a given time"),
+		command.Confirming(scheduleTransitionCommand(a, changeWorkflow, "Apply an approved change request at a given time"), endingUnapproved),
 		transitionCommand(a, changeWorkflow, "cancel", "Cancel a change request that has not been applied", "cancelled"),
 	)
 	for _, sub := range c.Commands() {
@@ -112,7 +114,7 @@ func applyAsChangeRequest(a *command.App, c *cobra.Command, selectRequest func(w
 	}
 	src.AddFlags(c)
 	options.addFlags(c)
-	c, w = a.Changing(command.KeepingPlans(c), fsm.OpenChange{})
+	c, w = a.Changing(command.Confirming(command.KeepingPlans(c), endingUnapproved), fsm.OpenChange{})
 	return command.Required(c, "file")
 }
 

@@ -18,11 +18,11 @@ import (
 	hoistv1 "github.com/hoistflags/hoist/transport/api/hoist/v1"
 )
 
-const archivingInUse = "archiving a flag that may be in use"
+const archivingOrReleasing = "archiving a flag that may be in use, or " + command.EndingStop
 
 // Promotion returns the "hoist promotion" command.
 func Promotion(a *command.App) *cobra.Command {
-	confirming := func(c *cobra.Command) *cobra.Command { return command.Confirming(c, archivingInUse) }
+	confirming := func(c *cobra.Command) *cobra.Command { return command.Confirming(c, archivingOrReleasing) }
 	c := command.Noun("promotion", "Carry changes of flags from one environment to the next, with approval",
 		"  hoist promotion create --from dev --to staging --validate\n  hoist promotion execute ID", []string{"promotions"},
 		promotionCreateCommand(a), promotionDiffCommand(a), promotionListCommand(a), promotionGetCommand(a),
@@ -142,7 +142,7 @@ A segment with no version in common stays as it is in the target, unless --repla
 	f.StringVar(&r.Notes, "notes", "", "notes for the approvers")
 	f.BoolVar(&r.Validate, "validate", false, "also validate the promotion and show the diff")
 	f.BoolVar(&execute, "execute", false, "also validate and execute the promotion, if it requires no approval")
-	c, w = a.ChangingAnywhere(command.Confirming(command.KeepingPlans(c), archivingInUse), fsm.OpenPromotion{})
+	c, w = a.ChangingAnywhere(command.Confirming(command.KeepingPlans(c), archivingOrReleasing), fsm.OpenPromotion{})
 	c.MarkFlagsMutuallyExclusive("execute", "start-at")
 	return command.Required(command.Required(c, "from"), "to")
 }
@@ -509,7 +509,7 @@ is set.`,
 	})
 	c.Flags().BoolVar(&force, "force", false, "roll back even if items were edited after the promotion; those edits are lost")
 	c, w = a.ChangingAnywhere(c, fsm.TransitionChange{})
-	return command.Confirming(c, "removing a flag that is in use, or weakening a kill")
+	return command.Confirming(c, "removing a flag that is in use, ending another user's stop, or weakening a kill")
 }
 
 func promotionDriftCommand(a *command.App) *cobra.Command {

@@ -207,6 +207,7 @@ func experimentActionCommand(a *command.App, action, short, pastTense string, al
 	}
 	if action == "start" {
 		c.Flags().BoolVar(&enable, "enable", false, "enable a disabled flag in the same write, with its off variant as the default")
+		command.Confirming(c, command.EndingStop)
 	}
 	c.Flags().StringVar(&reason, "reason", "", "reason, recorded with the experiment and in the audit log")
 	c.RunE = a.Connected(func(ctx context.Context, n *remote.Node, args []string) error {

@@ -76,10 +76,7 @@ After an error or a conflict your text is kept in a file, and --resume continues
 		}
 		return s.run(cmd.Context())
 	}
-	if noun == "flag" {
-		command.KeepingPlans(c)
-	}
-	c, s.write = a.Changing(c, sends)
+	c, s.write = a.Changing(command.KeepingPlans(c), sends)
 	return c
 }
 

@@ -22,7 +22,7 @@ import (
 func addUntilOption(c *cobra.Command) {
 	c.Flags().String("until", "",
 		"end: a `duration` from now such as 14d, a time, or the last day such as 2030-12-01 (a script needs --timezone); none removes it")
-	command.Confirming(c, "an --until in the past removes the users")
+	command.Confirming(c, "an --until in the past removes the users, or before "+holdingPlans)
 }
 
 // readUntilOption returns the value of --until as the API expects it, or "" without that option. A time that has passed removes the keys,

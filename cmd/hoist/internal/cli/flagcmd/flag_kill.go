@@ -98,7 +98,7 @@ func flagUnkillCommand(a *command.App) *cobra.Command {
 		})
 	c.Flags().StringVar(&w.Comment, "reason", "", "same as --comment")
 	c.MarkFlagsMutuallyExclusive("reason", "comment")
-	return command.Confirming(c, "resuming plans, or ending the kills of several writes")
+	return command.Confirming(c, "resuming plans, ending the kills of several writes, or "+command.EndingStop)
 }
 
 // killSwitchCommand makes c act on one flag or on several. A write to one flag is reported like any other, with hints. For several flags,

@@ -21,7 +21,7 @@ import (
 	hoistv1 "github.com/hoistflags/hoist/transport/api/hoist/v1"
 )
 
-const weakeningKill = "serving what a kill has turned off"
+const undoingStop = "ending another user's stop, or serving what a kill has turned off"
 
 // flagRestoreCommand prints the diff and then writes it. The write fails if the flag was edited after it was read.
 func flagRestoreCommand(a *command.App) *cobra.Command {
@@ -42,7 +42,7 @@ func flagRestoreCommand(a *command.App) *cobra.Command {
 		}),
 	}
 	c.Flags().Uint64Var(&revision, "revision", 0, "revision of the version to restore, as listed by history")
-	c, w = a.Changing(command.Confirming(c, weakeningKill), fsm.Restore{})
+	c, w = a.Changing(command.Confirming(c, undoingStop), fsm.Restore{})
 	restore := c.RunE
 	c.RunE = func(cmd *cobra.Command, args []string) error {
 		if cmd.Flags().Changed("revision") {
@@ -67,8 +67,8 @@ only shows it. A second undo reverts the first.
 
 If the last change was automatic, such as a guard's revert or a trigger's kill, the command stops unless --if-revision
 names the revision of that change. It asks before it ends any kill or reverts an undo, and names the "hoist flag restore"
-that reverts the last edit instead. A restore keeps the kill. It also asks if the earlier version serves what a kill has
-turned off. A script answers with --yes.`,
+that reverts the last edit instead. A restore keeps the kill. It also asks before it ends another user's stop, such as a
+disable, or if the earlier version serves what a kill has turned off. A script answers with --yes.`,
 		Example: "  hoist flag undo new-checkout --dry-run\n  hoist flag undo new-checkout --comment \"wrong environment\"",
 		Args:    command.Takes("KEY"),
 	}
@@ -84,7 +84,7 @@ turned off. A script answers with --yes.`,
 		}
 		return undoChange(ctx, a, n, w, args[0], last)
 	})
-	c, w = a.Changing(command.Confirming(c, "ending a kill, reverting an undo, or "+weakeningKill), fsm.Restore{})
+	c, w = a.Changing(command.Confirming(c, "ending a kill, reverting an undo, "+undoingStop), fsm.Restore{})
 	return c
 }
 

@@ -127,7 +127,7 @@ add". For long lists, use a segment too.`,
 			return "changed", nil
 		})
 	}
-	c, w = a.Changing(c, fsm.PutFlag{})
+	c, w = a.Changing(command.KeepingPlans(c), fsm.PutFlag{})
 	return c
 }
 

@@ -295,7 +295,7 @@ owner or a schema that it omits, and only --if-revision guards against concurren
 		return d.explainInvalidDefault(flag, writeFlag(cmd.Context(), a, n, w, args[0], write))
 	}
 	c, w = a.Changing(
-		command.Confirming(command.KeepingPlans(c), "a file holds plans, or archives a flag that may be in use"),
+		command.Confirming(command.KeepingPlans(c), "holding plans, archiving a flag that may be in use, or "+command.EndingStop),
 		fsm.PutFlag{},
 	)
 	return c
@@ -378,7 +378,7 @@ func flagSwitchCommand(a *command.App, verb, short string, enabled bool) *cobra.
 	if enabled {
 		c.Flags().
 			BoolVar(&write.resumesPlans, "resume", false, "also resume the plans that the disable holds, unless another stop holds them")
-		command.Confirming(c, "resuming plans")
+		command.Confirming(c, "resuming plans, or "+command.EndingStop)
 	}
 	return flagWriteCommand(a, c, write)
 }

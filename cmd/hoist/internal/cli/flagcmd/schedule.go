@@ -104,7 +104,7 @@ twice means the first occurrence.`,
 		}
 		return nil
 	}
-	c, w = a.Changing(c, fsm.PutSchedule{})
+	c, w = a.Changing(command.Confirming(c, command.EndingStop), fsm.PutSchedule{})
 	return c
 }
 

@@ -138,6 +138,8 @@ func writeSegment(ctx context.Context, a *command.App, n *remote.Node, w *comman
 	return command.Write(ctx, a, n, w, fmt.Sprintf("segment %s in %s %s", key, n.Environment, pastTense), call)
 }
 
+const holdingPlans = "holding the plans of a flag that loses its last user"
+
 // segmentMembersCommand sends only the named members, so concurrent edits of other members do not conflict.
 func segmentMembersCommand(a *command.App, verb, short string, name func(r *hoistv1.EditMembersRequest, members []string)) *cobra.Command {
 	var keys keyFileOptions
@@ -160,6 +162,8 @@ func segmentMembersCommand(a *command.App, verb, short string, name func(r *hois
 	if verb == "add" {
 		addUntilOption(c)
 		c.Example += "\n  hoist segment add beta-users acme-corp --until 14d"
+	} else {
+		command.Confirming(command.KeepingPlans(c), holdingPlans)
 	}
 	c.RunE = func(cmd *cobra.Command, args []string) error {
 		until, err := readUntilOption(a, cmd, w)
@@ -253,6 +257,6 @@ func segmentRestoreCommand(a *command.App) *cobra.Command {
 		}),
 	}
 	c.Flags().Uint64Var(&revision, "revision", 0, "revision of the version to restore, as listed by history")
-	c, w = a.Changing(command.Confirming(c, weakeningKill), fsm.Restore{})
+	c, w = a.Changing(command.Confirming(c, undoingStop), fsm.Restore{})
 	return command.Required(c, "revision")
 }

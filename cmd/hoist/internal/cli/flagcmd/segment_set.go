@@ -94,7 +94,7 @@ func segmentPutCommand(a *command.App, pastTense string, c *cobra.Command) *cobr
 				return n.Segments.Put(ctx, &hoistv1.PutSegmentRequest{Environment: n.Environment, Segment: segment, Write: options})
 			})
 	}
-	c, w = a.Changing(c, fsm.PutSegment{})
+	c, w = a.Changing(command.Confirming(command.KeepingPlans(c), holdingPlans), fsm.PutSegment{})
 	return c
 }
 

@@ -143,7 +143,7 @@ If the flag already serves a percentage, the rollout continues from it and keeps
 	f.BoolVar(&enable, "enable", false, "enable a disabled flag in the same write, with its off variant as the default")
 	from.addFlags(c)
 	write = command.WriteFlags(c, fsm.StartRollout{})
-	command.Confirming(c, "starting a candidate whose last rollout was aborted")
+	command.Confirming(c, "starting a candidate whose last rollout was aborted, or "+command.EndingStop)
 	command.AddWaitFor(c, write)
 	w.addFlags(c)
 	return a.Printing(a.Scoped(c), "table", "json", "yaml")

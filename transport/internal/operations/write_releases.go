@@ -1,0 +1,69 @@
+package operations
+
+import (
+	"context"
+	"slices"
+
+	"github.com/hoistflags/hoist/fsm"
+	"github.com/hoistflags/hoist/transport/internal/problem"
+	"github.com/hoistflags/hoist/transport/internal/warnings"
+)
+
+// This file decides who confirms the end of a stop: the caller, or the approvers of a request.
+
+// releasesToConfirm returns the warnings of the stops that a write ends, unless it needs no confirmation by its caller.
+func (wr *writer) releasesToConfirm(ctx context.Context, w *checkedWrite, p fsm.Proposal, built, shaped fsm.Command) problem.List {
+	if open, isPromotion := shaped.(fsm.OpenPromotion); isPromotion && open.StartAt != 0 {
+		return wr.releasesOfScheduledPromotion(ctx, p, open)
+	}
+	env, exists := w.EnvironmentBefore()
+	if len(w.Releases) == 0 || !exists || w.request.resumesPlans {
+		return nil
+	}
+	if action, isAction := built.(fsm.TransitionChange); isAction {
+		c, _ := env.Change(action.ID) // it has releases, so it exists
+		if action.Action == fsm.ChangeActionRollback {
+			if receipt, err := wr.simulate(ctx, p, shaped, &checkedWrite{}); err != nil || receipt.Items == 0 {
+				return nil // the write fails too, or only requests the rollback
+			}
+		} else if isReviewed(w.Before.WithRequiredApprovals(env, c)) {
+			return nil
+		}
+		return w.Releases
+	}
+	if w.Options.GetChangeTitle() == "" && w.Options.GetChangeId() == "" {
+		return w.Releases
+	}
+	// Only a request that is scheduled without an approval runs without a further action.
+	policy, _ := w.Before.Governance(env.Tenant(), env.Key())
+	if w.Options.GetStartAt() != "" && policy.RequiredApprovals == 0 {
+		return w.Releases
+	}
+	return nil
+}
+
+// releasesOfScheduledPromotion is releasesToConfirm for a new promotion with a start time, which may run without a further action.
+func (wr *writer) releasesOfScheduledPromotion(ctx context.Context, p fsm.Proposal, open fsm.OpenPromotion) problem.List {
+	var trial checkedWrite
+	if _, err := wr.simulate(ctx, p, open, &trial); err != nil {
+		return nil // the write reports it
+	}
+	target := fsm.TargetOf(open)
+	env, _ := trial.simulated.Environment(target.Tenant, target.Environment)
+	c, isOpened := env.Opened(trial.simulated.Index())
+	if !isOpened || c.Status != fsm.ChangeScheduled {
+		return nil
+	}
+	return warnings.OfReleases(trial.simulated, env, p.Actor,
+		fsm.TransitionChange{Scope: scopeOfEnvironment(env), ID: c.ID, Action: fsm.ChangeActionApply})
+}
+
+// isReviewed reports whether an approval or a resume confirms the effect of a request.
+func isReviewed(c *fsm.Change) bool {
+	if c.Required > 0 || c.ValidApprovals() > 0 || c.Hold != nil {
+		return true
+	}
+	return slices.ContainsFunc(c.Commands(), func(inner fsm.Command) bool {
+		return inner.Verb() == (fsm.ResumeChange{}).Verb() || inner.Verb() == (fsm.SwitchSchedule{Running: true}).Verb()
+	})
+}

@@ -216,8 +216,8 @@ func sharesVariant(a, b []string) bool {
 func (stop standingStop) describeRaise(raised string) string {
 	subject := ifElse(raised == stop.flag, "it", "flag "+stop.flag)
 	since := fmt.Sprintf("%s was %s (revision %d)", subject, ifElse(stop.isDisable(), "disabled", "killed"), stop.revision)
-	if !stop.write.Before.hasHistoryOf(raised) {
-		return fmt.Sprintf("flag %s may have been raised since %s, and its history no longer reaches that far", raised, since)
+	if !stop.isComparable(raised) {
+		return fmt.Sprintf("flag %s may have been raised since %s, and its history does not show what it served then", raised, since)
 	}
 	return fmt.Sprintf("flag %s was raised after %s, so this reaches users who did not have the feature before", raised, since)
 }

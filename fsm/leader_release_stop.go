@@ -91,10 +91,13 @@ func (stop standingStop) isEndedBy(w *WriteEffect) bool {
 }
 
 // raisedVariants returns the variants that a flag, which is the stopped one or depends on it, would give to further users than before the
-// stop if that ended in a view. The declared nodes count as if they had been the same then. Without the history, it returns all variants
-// that have users.
+// stop if that ended in a view. The declared nodes count as if they had been the same then. If the state before the stop is unknown, any
+// later write counts as a raise.
 func (stop standingStop) raisedVariants(s *State, key string, v *EnvironmentView, declared []string) []string {
-	if !stop.write.Before.hasHistoryOf(key) {
+	if !stop.isComparable(key) {
+		if !stop.precedesWriteOf(s.decidingNodes(v.env, key)) {
+			return nil
+		}
 		return exposure.Unchosen(servedDefinitions{playState{view: v}, stop.serve}, key)
 	}
 	before := &EnvironmentView{env: stop.write.Before.env, revision: stop.revision - 1, fork: v, forked: map[string]bool{}}
@@ -105,6 +108,25 @@ func (stop standingStop) raisedVariants(s *State, key string, v *EnvironmentView
 	stopped := FlagState{Definition: before.Flag(stop.flag).Definition, Overrides: stop.write.After.Flag(stop.flag).Overrides}
 	earlier := playState{view: before}
 	return stop.gainedVariants(s, key, v, stop.revision, earlier, earlier.with(stop.flag, stopped))
+}
+
+// isComparable reports whether the history has a flag before the stop. The copy of a killed flag in a new environment has no such state.
+func (stop standingStop) isComparable(key string) bool {
+	return stop.write.Before.hasHistoryOf(key) && stop.write.Before.Flag(stop.flag).Definition != nil
+}
+
+// precedesWriteOf reports whether any of some items has been written since the stop, apart from its first creation.
+func (stop standingStop) precedesWriteOf(nodes []string) bool {
+	e := stop.write.After.env
+	return slices.ContainsFunc(nodes, func(node string) bool {
+		kind, key := splitNode(node)
+		versions := e.versions(kind, key)
+		if len(versions) > 1 && versions[len(versions)-1].Revision >= stop.revision {
+			return true
+		}
+		isLater := func(x model.Override) bool { return x.Owner != model.OwnerKill && x.Revision > stop.revision }
+		return kind == model.ObjectFlag && slices.ContainsFunc(e.Overrides(key), isLater)
+	})
 }
 
 // gainedVariants returns the variants that a flag gives to some user in a view, and in none of the earlier states, which precede a
@@ -134,7 +156,8 @@ func (stop standingStop) hasTakenEnabledFlag() bool {
 }
 
 // segmentsEditedByPlans returns the segments that have gained members between two revisions, and those that have lost some, through
-// requests from before the stop. The stop would have held those if no other flag used the segment. Other edits of keys are daily work.
+// requests from before the stop. The stop would have held those if no other flag used the segment. Other edits of keys are daily work,
+// and so is the planned edit of a single key.
 func (stop standingStop) segmentsEditedByPlans(nodes []string, from, through uint64) (grown, shrunk []string) {
 	e := stop.write.After.env
 	for _, node := range nodes {
@@ -149,6 +172,9 @@ func (stop standingStop) segmentsEditedByPlans(nodes []string, from, through uin
 				continue
 			}
 			was, is := mustDecode(evaluator.SegmentOf(old.fullVersion().Record)), mustDecode(evaluator.SegmentOf(v.fullVersion().Record))
+			if differInOneKey(was, is) {
+				continue
+			}
 			if listsOtherMembers(is, was) {
 				grown = append(grown, key)
 			}
@@ -158,4 +184,13 @@ func (stop standingStop) segmentsEditedByPlans(nodes []string, from, through uin
 		}
 	}
 	return grown, shrunk
+}
+
+// differInOneKey reports whether the lists of two versions of a segment differ in at most one key.
+func differInOneKey(a, b *evaluator.Segment) bool {
+	count := func(keys, others []string) int {
+		common := commonKeys(keys, others)
+		return len(slices.DeleteFunc(slices.Concat(keys, others), func(key string) bool { return common[key] }))
+	}
+	return a.By == b.By && count(a.Include, b.Include)+count(a.Exclude, b.Exclude) <= 1
 }

@@ -351,9 +351,11 @@ func TestWarnings_Attributes(t *testing.T) {
 		f.node.Write(t, fsm.Kill{Scope: apitest.DevScope, Key: "old"})
 		edited := flagServingOff("old", ruleServingOnIf(`{"attribute":"plan","operator":"exists"}`)+`,"clientVisible":true`)
 		require.Contains(t, f.putFlagAndGetWarnings(edited)[0], `reads "plan"`, "a kill hides the rule")
-		unkilled, err := f.flagServiceOfServerA().Unkill(t.Context(), &hoistv1.UnkillRequest{Key: "old"})
+		unkilled, err := f.flagServiceOfServerA().Unkill(t.Context(),
+			&hoistv1.UnkillRequest{Key: "old", Write: &hoistv1.WriteOptions{Confirmed: true}})
 		require.NoError(t, err)
-		require.Empty(t, unkilled.GetReceipt().GetWarnings())
+		require.Len(t, unkilled.GetReceipt().GetWarnings(), 1)
+		require.Equal(t, "ends-stop", unkilled.GetReceipt().GetWarningDetails()[0].GetCode())
 
 		diff, err := hoistv1connect.NewManifestServiceClient(f.network.httpClient, "http://a").Diff(t.Context(),
 			&hoistv1.DiffRequest{Manifest: &hoistv1.Manifest{Segments: [][]byte{[]byte(`{"key":"eu","rules":[{"if":[` + typo + `]}]}`)}}})

@@ -40,7 +40,9 @@ func TestHistoryREST_EvaluatesListsAndReverts(t *testing.T) {
 	require.Equal(t, http.StatusAccepted, call("POST", "/revert", "", at, "Hoist-Change", "revert").Status)
 	require.Equal(t, "off", n.Flag(t, "pay").Default.Variant)
 	diff = call("GET", "/revert", fmt.Sprint("?at=", good), "")
-	require.Equal(t, http.StatusOK, call("POST", "/revert", "", at, "If-Match", diff.Header.Get("ETag")).Status)
+	require.Equal(t, http.StatusConflict, call("POST", "/revert", "", at).Status, "it ends another user's stop")
+	require.Equal(t, "off", n.Flag(t, "pay").Default.Variant)
+	require.Equal(t, http.StatusOK, call("POST", "/revert", "", at, "If-Match", diff.Header.Get("ETag"), "Hoist-Confirm", "true").Status)
 	require.Equal(t, "on", n.Flag(t, "pay").Default.Variant)
 
 	before := n.Store.State().DomainHash()

@@ -52,7 +52,7 @@ func (wr *writer) writeStopEnd(ctx context.Context, req Request, scope model.Sco
 			}
 		}
 		plans := state.PlansHeldOnlyBy(env, unbatched(cmd))
-		listing = warnings.OfResumedPlans(plans)
+		listing = append(warnings.OfResumedPlans(plans), warnings.OfUnresumedReleases(env, unbatched(cmd))...)
 		return withResumes(state, env, cmd, plans)
 	}))
 	if err != nil {

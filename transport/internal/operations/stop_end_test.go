@@ -156,3 +156,21 @@ func TestResume_NamesTheRequestThatItBlocks(t *testing.T) {
 	require.NoError(t, err)
 	require.Regexp(t, removal+".* will fail at its scheduled time", strings.Join(response.GetReceipt().GetWarnings(), "\n"))
 }
+
+func TestUnkillResume_NamesWhatTheKillHasEnded(t *testing.T) {
+	t.Parallel()
+	f := newFixture(t)
+	f.putButtonExperiment(dev)
+	f.apply(fsm.TransitionExperiment{Scope: dev, Key: "button", Action: model.ExperimentStart})
+	f.putFlags(dev, flagServing(t, "checkout", "off"))
+	f.apply(canaryStart(t, dev, "checkout"))
+	both := operations.Selection{Keys: []string{"button", "checkout"}}
+
+	killed, err := f.Items.Kill(t.Context(), f.request(f.admin), dev, both, "errors")
+	require.NoError(t, err)
+	requireLines(t, 1, killed.GetReceipt().GetWarnings(), "experiment button of flag button is paused")
+	unkilled, err := f.Items.Unkill(t.Context(), f.request(f.admin).WithResume(true), dev, both)
+	require.NoError(t, err)
+	requireLines(t, 1, unkilled.GetReceipt().GetWarnings(), "hoist experiment resume button")
+	requireLines(t, 1, unkilled.GetReceipt().GetWarnings(), "hoist rollout retry")
+}

@@ -17,7 +17,7 @@ func (wr *writer) releasesToConfirm(ctx context.Context, w *checkedWrite, p fsm.
 		return wr.releasesOfScheduledPromotion(ctx, p, open)
 	}
 	env, exists := w.EnvironmentBefore()
-	if len(w.Releases) == 0 || !exists || w.request.resumesPlans {
+	if len(w.Releases.Warnings) == 0 || !exists || w.request.resumesPlans {
 		return nil
 	}
 	if action, isAction := built.(fsm.TransitionChange); isAction {
@@ -29,15 +29,15 @@ func (wr *writer) releasesToConfirm(ctx context.Context, w *checkedWrite, p fsm.
 		} else if isReviewed(w.Before.WithRequiredApprovals(env, c)) {
 			return nil
 		}
-		return w.Releases
+		return w.Releases.WithEffect()
 	}
 	if w.Options.GetChangeTitle() == "" && w.Options.GetChangeId() == "" {
-		return w.Releases
+		return w.Releases.WithEffect()
 	}
 	// Only a request that is scheduled without an approval runs without a further action.
 	policy, _ := w.Before.Governance(env.Tenant(), env.Key())
 	if w.Options.GetStartAt() != "" && policy.RequiredApprovals == 0 {
-		return w.Releases
+		return w.Releases.WithEffect()
 	}
 	return nil
 }
@@ -54,8 +54,8 @@ func (wr *writer) releasesOfScheduledPromotion(ctx context.Context, p fsm.Propos
 	if !isOpened || c.Status != fsm.ChangeScheduled {
 		return nil
 	}
-	return warnings.OfReleases(trial.simulated, env, p.Actor,
-		fsm.TransitionChange{Scope: scopeOfEnvironment(env), ID: c.ID, Action: fsm.ChangeActionApply})
+	return warnings.ReleasesOf(trial.simulated, env, p.Actor,
+		fsm.TransitionChange{Scope: scopeOfEnvironment(env), ID: c.ID, Action: fsm.ChangeActionApply}).WithEffect()
 }
 
 // isReviewed reports whether an approval or a resume confirms the effect of a request.

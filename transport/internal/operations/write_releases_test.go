@@ -83,6 +83,10 @@ func (in *incident) try(statement string, options *writeOptions) (err error) {
 		_, err = in.Items.EditMembers(ctx, req, fsm.EditMembers{Scope: dev, Key: "pilot", Remove: payKeys(n)})
 	case "request-add":
 		in.openChangeOf(dev, fsm.EditMembers{Scope: dev, Key: "pilot", Add: payKeys(n)})
+	case "request-customer":
+		in.openChangeOf(dev, fsm.EditMembers{Scope: dev, Key: "pilot", Add: []string{"acme"}})
+	case "delete": // as an apply does, which keeps the kill
+		in.apply(fsm.Batch{Scope: dev, Files: true, Commands: []fsm.Command{fsm.DeleteFlag{Scope: dev, Key: key}}})
 	case "request-unkill":
 		in.openChangeOf(dev, fsm.Unkill{Scope: dev, Key: key})
 	case "apply":
@@ -123,6 +127,7 @@ func TestRelease_NeedsAConfirmation(t *testing.T) {
 		"a put that enables":                {"set 10; disable; set 90", "put-enabled 90", 90},
 		"a raise that the disable hides":    {"set 10; put-disabled 90", "enable", 90},
 		"a raise between two stops":         {"set 10; kill; set 90; disable; unkill", "enable", 90},
+		"a raise by re-creating the flag":   {"set 10; kill; delete; set 90", "unkill", 90},
 		"a first enable during a kill":      {"put-disabled 90; kill; enable", "unkill", 90},
 		"a raise from files":                {"commit 10; disable; commit 90", "enable", 90},
 		"an enable from files":              {"commit 0; request-add 50; commit-disabled 0; apply", "commit 0", 50},
@@ -161,6 +166,7 @@ func TestRelease_LeavesDailyWorkAlone(t *testing.T) {
 		"set 10; disable; set 90; put-enabled 10":              10,
 		"set 0; kill; add 20; unkill":                          20,
 		"set 0; kill; request-add 20; apply; unkill":           20,
+		"set 10; request-customer; kill; apply; unkill":        10,
 		"set 10; kill; set 90; unkill-resume":                  90,
 		"commit 10; commit-disabled 10; commit 90":             90,
 		"commit 10; commit-disabled 90; commit 90":             90,
@@ -238,7 +244,7 @@ func TestRelease_NamesTheRestoreOfTheCallersOwnEdit(t *testing.T) {
 	in.run("set 50; mark; bob disable")
 	rejection := apierror.From(in.try("restore", nil))
 	require.NotNil(t, rejection)
-	require.Contains(t, rejection.Detail, "by bob")
+	require.Regexp(t, "by bob.*50 %", rejection.Detail)
 	require.Equal(t, fmt.Sprintf("hoist flag restore pay --revision %d --yes", healthy), rejection.Command)
 }
 

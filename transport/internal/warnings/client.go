@@ -130,7 +130,7 @@ func (checker *Checker) Review(ctx context.Context, preview *changereview.Previe
 			Action: fsm.ChangeActionApply,
 		}
 		warnings = slices.Concat(undoWarnings(state.UndoRisksOf(apply)), OfSeveralKills(env, c.Commands()),
-			OfReleases(state, env, c.Author, apply),
+			ReleasesOf(state, env, c.Author, apply).Warnings,
 			OfKeepablePlans(state.KeepablePlansOf(env, c), c.KeepsPlans))
 	}
 	warnings = append(previewDriftWarnings(preview, maxReviewedDrift), warnings...)

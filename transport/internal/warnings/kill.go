@@ -87,7 +87,54 @@ func (*Checker) haltedByKillWarnings(_ context.Context, w *Write) (warnings prob
 			aborted = append(aborted, warning.About(model.ObjectRollout, id))
 		}
 	}
-	return append(warnings, aborted.Limit(maxFlagWarnings, "%d more rollouts are aborted")...)
+	var paused problem.List
+	for _, x := range env.Experiments() {
+		if isPausedByKill(env, x) && x.Revision == w.Receipt.GetRevision() {
+			warning := problem.New(problem.Killed, "experiment %s of flag %s is paused, and an unkill does not resume it", x.Key, x.Flag)
+			paused = append(paused, warning.About(model.ObjectExperiment, x.Key))
+		}
+	}
+	return slices.Concat(warnings, aborted.Limit(maxFlagWarnings, "%d more rollouts are aborted"),
+		paused.Limit(maxFlagWarnings, "%d more experiments are paused"))
+}
+
+// isPausedByKill reports whether the present kill of its flag has paused an experiment.
+func isPausedByKill(env *fsm.Environment, x *model.Experiment) bool {
+	return x.State == model.ExperimentPaused && x.Revision == killRevision(env, x.Flag)
+}
+
+// killRevision returns 0 for a flag that is not killed.
+func killRevision(env *fsm.Environment, flag string) uint64 {
+	for _, x := range env.Overrides(flag) {
+		if x.Owner == model.OwnerKill {
+			return x.Revision
+		}
+	}
+	return 0
+}
+
+// OfUnresumedReleases names the rollouts and experiments that stay stopped when some commands end their kills and resume the plans.
+func OfUnresumedReleases(env *fsm.Environment, commands []fsm.Command) (warnings problem.List) {
+	isUnkilled := map[string]bool{}
+	for _, c := range commands {
+		if unkill, ok := c.(fsm.Unkill); ok {
+			isUnkilled[unkill.Key] = true
+		}
+	}
+	for _, r := range env.Rollouts() {
+		isKill := func(e model.Event) bool { return e.Action == model.RolloutActionAbort && e.Revision == killRevision(env, r.Flag) }
+		if isUnkilled[r.Flag] && r.Phase == model.PhaseAborted && slices.ContainsFunc(r.History(), isKill) {
+			warnings = append(warnings, problem.New(problem.Killed, "rollout %s of flag %s stays aborted", r.ID, r.Flag).
+				About(model.ObjectRollout, r.ID).WithCommand("to run it again from its first step", "hoist rollout retry "+r.ID))
+		}
+	}
+	for _, x := range env.Experiments() {
+		if isUnkilled[x.Flag] && isPausedByKill(env, x) {
+			warnings = append(warnings, problem.New(problem.Killed, "experiment %s of flag %s stays paused", x.Key, x.Flag).
+				About(model.ObjectExperiment, x.Key).WithCommand("to resume it", "hoist experiment resume "+x.Key))
+		}
+	}
+	return warnings.Limit(maxFlagWarnings, "%d more rollouts and experiments stay stopped")
 }
 
 func pausedRetirementWarning(r *model.Rollout) problem.Problem {

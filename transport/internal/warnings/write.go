@@ -28,10 +28,10 @@ type Write struct {
 	// Set by SetCommand, which a replay usually skips.
 	Before        *fsm.State // from which the command was built
 	Target        model.Target
-	Launch        fsm.Command  // the command, if MayLaunch reports true for it
-	IsUrgent      bool         // its caller must not wait for any check
-	ChecksClients bool         // false for an urgent write, and for the draft of a promotion
-	Releases      problem.List // see OfReleases
+	Launch        fsm.Command // the command, if MayLaunch reports true for it
+	IsUrgent      bool        // its caller must not wait for any check
+	ChecksClients bool        // false for an urgent write, and for the draft of a promotion
+	Releases      Releases
 	commandSummary
 
 	KeepablePlans []fsm.HeldPlan // of the dry run of a direct write; see fsm.State.KeepablePlans
@@ -109,8 +109,8 @@ func (w *Write) SetCommand(state *fsm.State, cmd fsm.Command) {
 		w.commandWarnings = append(w.commandWarnings, OfSeveralKills(env, batch.Commands)...)
 	}
 	if env, ok := w.EnvironmentBefore(); ok {
-		w.Releases = OfReleases(state, env, w.Caller.Actor, cmd)
-		w.commandWarnings = append(w.commandWarnings, w.Releases...)
+		w.Releases = ReleasesOf(state, env, w.Caller.Actor, cmd)
+		w.commandWarnings = append(w.commandWarnings, w.Releases.Warnings...)
 	}
 	if ship, ok := cmd.(fsm.TransitionExperiment); ok && ship.Action == model.ExperimentShip {
 		w.ship = ship

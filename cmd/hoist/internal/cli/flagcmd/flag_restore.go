@@ -110,7 +110,8 @@ func undoChange(ctx context.Context, a *command.App, n *remote.Node, w *command.
 	case last.GetBefore() == last.GetAfter(): // an override: restoring a version would revert an unrelated change
 		help := "hoist rollout --help"
 		if strings.HasPrefix(verb, "schedule.") {
-			help = "hoist flag schedule list " + key + "; or hoist flag kill " + key + ", which holds its planned raises"
+			help = revertEditCommand(ctx, n, key, a.ScopedOptions()) + ", to revert the last edit; or hoist flag schedule list " + key +
+				"; or hoist flag kill " + key + ", which holds its planned raises"
 		} else if verb == (fsm.KillRollouts{}).Verb() {
 			help = "hoist flag schedule list " + key + " and hoist flag schedule resume ID, to resume a schedule; or " + help
 		} else if verb == (fsm.PutFlag{}).Verb() { // the edit only cut a schedule

@@ -129,24 +129,41 @@ func (v *EnvironmentView) hasHistoryOf(flag string) bool {
 func (p *stopPlay) lostVariants(left playState) []string {
 	before := servedDefinitions{
 		playState{view: p.write.Before},
-		func(_ string, s FlagState) *evaluator.Flag { return p.countedPart(s).apartFromKills(true) },
+		func(key string, s FlagState) *evaluator.Flag { return p.countedPart(key, s).apartFromKills(true) },
 	}
 	after := servedDefinitions{left, func(key string, s FlagState) *evaluator.Flag {
 		if model.Killed(s.Overrides) && !model.Killed(p.write.Before.Flag(key).Overrides) {
 			return model.Effective(s.Definition, s.Overrides)
 		}
-		return p.countedPart(s).apartFromKills(!p.hasDisabled(key))
+		return p.countedPart(key, s).apartFromKills(!p.hasDisabled(key))
 	}}
 	return exposure.Taken(before, after, p.flag)
 }
 
 // countedPart returns a flag without the parts whose loss is no stop. Editing individual targets is daily work, but reverting them
-// withdraws a release, even if only testers had it.
-func (p *stopPlay) countedPart(s FlagState) FlagState {
+// withdraws a release, even if only testers had it. Likewise, editing a disabled flag prepares its launch, but cutting its schedule is a
+// stop.
+func (p *stopPlay) countedPart(key string, s FlagState) FlagState {
+	if p.cutsDisabledFlag(key) {
+		s = s.enabled()
+	}
 	if p.stop.Kind == stopRevert {
 		return s
 	}
 	return s.withoutTargets()
+}
+
+// cutsDisabledFlag reports whether the write has cut a schedule of a flag that was disabled, and stays so.
+func (p *stopPlay) cutsDisabledFlag(key string) bool {
+	was, is := p.write.Before.Flag(key), p.write.After.Flag(key)
+	if was.Definition == nil || is.Definition == nil || was.switchedOn() || is.switchedOn() {
+		return false
+	}
+	return slices.ContainsFunc(is.Overrides, func(x model.Override) bool {
+		return x.Schedule != nil && x.Progress.Cut != nil && !slices.ContainsFunc(was.Overrides, func(old model.Override) bool {
+			return old.Owner == x.Owner && sameEncoding(old.Progress.Cut, x.Progress.Cut)
+		})
+	})
 }
 
 // hasDisabled reports whether the write has disabled the definition of a flag.

@@ -89,7 +89,7 @@ func (h *gitHistory) editLive(key string) {
 	}
 	reason := h.noteDrift(key, value)
 	setAndRemove := map[string][2][]string{
-		"enabled": {{"flag", "enable", item}, {"flag", "disable", item}},
+		"enabled": {{"flag", "enable", item, "--yes"}, {"flag", "disable", item}},
 		"member":  {{"segment", "add", item, name}, {"segment", "remove", item, name}},
 		"rule":    {{"flag", "rule", "add", item, "--id", name, "--if", "group in " + name, "--then", value}, {"flag", "rule", "remove", item, name}},
 		"target":  {{"flag", "target", item, value, name}, {"flag", "target", item, old, name, "--remove"}},

@@ -372,6 +372,14 @@ func TestStop_CountsIndividualTargetsInARevertOrIfTheyAreTheLastUsers(t *testing
 	})
 }
 
+func TestStop_CountsTheCutOfADisabledFlag(t *testing.T) {
+	t.Parallel()
+	runEditTranscripts(t, map[string]string{
+		"a cut":   "disable; once 60 1; once 100 3; wait 2; set 0; wait 4; enable; serves 0; held 2; resume; resume; wait 5; serves 100",
+		"an edit": "disable; set 60; once 100 3; set 0; wait 4; enable; serves 100",
+	})
+}
+
 func TestEditOfHeldSchedule_KeepsTheHold(t *testing.T) {
 	t.Parallel()
 	runEditTranscripts(t, map[string]string{

@@ -6,16 +6,12 @@ import (
 
 	"github.com/hoistflags/hoist/fsm"
 	"github.com/hoistflags/hoist/transport/internal/problem"
-	"github.com/hoistflags/hoist/transport/internal/warnings"
 )
 
 // This file decides who confirms the end of a stop: the caller, or the approvers of a request.
 
 // releasesToConfirm returns the warnings of the stops that a write ends, unless it needs no confirmation by its caller.
 func (wr *writer) releasesToConfirm(ctx context.Context, w *checkedWrite, p fsm.Proposal, built, shaped fsm.Command) problem.List {
-	if open, isPromotion := shaped.(fsm.OpenPromotion); isPromotion && open.StartAt != 0 {
-		return wr.releasesOfScheduledPromotion(ctx, p, open)
-	}
 	env, exists := w.EnvironmentBefore()
 	if len(w.Releases.Warnings) == 0 || !exists || w.request.resumesPlans {
 		return nil
@@ -40,22 +36,6 @@ func (wr *writer) releasesToConfirm(ctx context.Context, w *checkedWrite, p fsm.
 		return w.Releases.WithEffect()
 	}
 	return nil
-}
-
-// releasesOfScheduledPromotion is releasesToConfirm for a new promotion with a start time, which may run without a further action.
-func (wr *writer) releasesOfScheduledPromotion(ctx context.Context, p fsm.Proposal, open fsm.OpenPromotion) problem.List {
-	var trial checkedWrite
-	if _, err := wr.simulate(ctx, p, open, &trial); err != nil {
-		return nil // the write reports it
-	}
-	target := fsm.TargetOf(open)
-	env, _ := trial.simulated.Environment(target.Tenant, target.Environment)
-	c, isOpened := env.Opened(trial.simulated.Index())
-	if !isOpened || c.Status != fsm.ChangeScheduled {
-		return nil
-	}
-	return warnings.ReleasesOf(trial.simulated, env, p.Actor,
-		fsm.TransitionChange{Scope: scopeOfEnvironment(env), ID: c.ID, Action: fsm.ChangeActionApply}).WithEffect()
 }
 
 // isReviewed reports whether an approval or a resume confirms the effect of a request.

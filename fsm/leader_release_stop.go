@@ -110,7 +110,7 @@ func (stop standingStop) raisedVariants(s *State, key string, v *EnvironmentView
 	return stop.gainedVariants(s, key, v, stop.revision, earlier, earlier.with(stop.flag, stopped))
 }
 
-// isComparable reports whether the history has a flag before the stop. The copy of a killed flag in a new environment has no such state.
+// isComparable reports whether the history has both a flag and the stopped one just before the stop.
 func (stop standingStop) isComparable(key string) bool {
 	return stop.write.Before.hasHistoryOf(key) && stop.write.Before.Flag(stop.flag).Definition != nil
 }

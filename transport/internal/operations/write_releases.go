@@ -5,7 +5,9 @@ import (
 	"slices"
 
 	"github.com/hoistflags/hoist/fsm"
+	"github.com/hoistflags/hoist/fsm/model"
 	"github.com/hoistflags/hoist/transport/internal/problem"
+	"github.com/hoistflags/hoist/transport/internal/warnings"
 )
 
 // This file decides who confirms the end of a stop: the caller, or the approvers of a request.
@@ -46,4 +48,26 @@ func isReviewed(c *fsm.Change) bool {
 	return slices.ContainsFunc(c.Commands(), func(inner fsm.Command) bool {
 		return inner.Verb() == (fsm.ResumeChange{}).Verb() || inner.Verb() == (fsm.SwitchSchedule{Running: true}).Verb()
 	})
+}
+
+// checkHoldsAreSupported rejects a raise whose hold needs a newer state version. A stop always runs, so it gets a warning instead.
+func (wr *writer) checkHoldsAreSupported(ctx context.Context, w *checkedWrite, p fsm.Proposal, cmd fsm.Command) error {
+	env, exists := w.EnvironmentBefore()
+	if !exists || p.KeepsPlans {
+		return nil
+	}
+	plans, isRaise := w.Before.PlansHeldOnlyAfterUpgrade(env, p.Actor, unbatched(cmd))
+	if len(plans) == 0 {
+		return nil
+	}
+	warning := warnings.OfUnsupportedHolds(plans)
+	if !isRaise {
+		w.holdWarnings = problem.List{warning}
+		return nil
+	}
+	if _, err := wr.simulate(ctx, p, cmd, &checkedWrite{}); err != nil { // a write that would fail anyway gets that error
+		return err
+	}
+	return w.Target.Annotate(&model.Error{Kind: model.KindState, Op: cmd.Verb(), Detail: warning.Message,
+		Command: warning.Command, Purpose: warning.Remedy})
 }

@@ -11,6 +11,7 @@ import (
 	"github.com/hoistflags/hoist/evaluator"
 	"github.com/hoistflags/hoist/fsm"
 	"github.com/hoistflags/hoist/fsm/model"
+	"github.com/hoistflags/hoist/fsm/replay/stateversion"
 	hoistv1 "github.com/hoistflags/hoist/transport/api/hoist/v1"
 	"github.com/hoistflags/hoist/transport/apierror"
 	"github.com/hoistflags/hoist/transport/auth"
@@ -25,8 +26,10 @@ type incident struct {
 	start uint64 // the revision of the statement "mark"
 }
 
-func newIncident(t *testing.T) *incident {
-	f := newFixture(t)
+func newIncident(t *testing.T) *incident { return newIncidentAtVersion(t, fsm.StateVersion) }
+
+func newIncidentAtVersion(t *testing.T, version int) *incident {
+	f := newFixtureAtVersion(t, version)
 	f.apply(fsm.PutSegment{Scope: dev, Segment: segmentOfKeys("pilot")})
 	f.putFlags(dev, flagForSegment(t, "export", "pilot"), flagServing(t, "parent", "on"))
 	return &incident{fixture: f, bob: f.caller("bob", model.RoleOperator)}
@@ -262,4 +265,36 @@ func TestLastUser_OffersToKeepThePlans(t *testing.T) {
 		require.Empty(t, in.payUsers())
 		require.Equal(t, keepsPlans, in.willServeOn(dev, "pay", "ann", 2))
 	}
+}
+
+func TestHold_BeforeItsStateVersion(t *testing.T) {
+	t.Parallel()
+	t.Run("a raise is rejected", func(t *testing.T) {
+		t.Parallel()
+		in := newIncidentAtVersion(t, stateversion.StopsByResult-1)
+		in.run("set 10; disable")
+		require.NoError(t, in.try("enable", &writeOptions{StartAt: dateIn(1)}))
+		in.run("set 5")
+		require.Equal(t, "hoist cluster finalize", apierror.From(in.try("set 100", nil)).Command)
+		in.applyAsSystem(fsm.RaiseVersion{Version: stateversion.StopsByResult})
+		in.run("set 100")
+		require.False(t, in.willServeOn(dev, "pay", "ann", 2))
+	})
+	t.Run("a stop runs", func(t *testing.T) {
+		t.Parallel()
+		in := newIncidentAtVersion(t, stateversion.StopsByResult-1)
+		in.run("set 0; add 20")
+		require.NoError(t, in.try("set 100", &writeOptions{StartAt: dateIn(1)}))
+		receipt := in.accepted(in.Items.PutSegment(t.Context(), in.request(in.admin), dev, segmentOfKeys("pilot")))
+		require.Empty(t, in.payUsers())
+		requireLines(t, 1, receipt.GetWarnings(), "hoist cluster finalize")
+	})
+	t.Run("a shared plan is held", func(t *testing.T) {
+		t.Parallel()
+		in := newIncidentAtVersion(t, stateversion.StopsByResult-1)
+		in.run("set 0; request-add 50; disable")
+		require.Error(t, in.try("apply", nil))
+		in.run("enable")
+		require.Empty(t, in.payUsers())
+	})
 }

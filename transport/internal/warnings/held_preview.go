@@ -29,3 +29,9 @@ func willHoldWarnings(state *fsm.State, before, after *fsm.Environment, c *fsm.C
 	}
 	return warnings.Limit(maxFlagWarnings, "%d more plans will be held")
 }
+
+// OfUnsupportedHolds names the plans that a write cannot hold before the cluster has the newest state version.
+func OfUnsupportedHolds(plans []fsm.HeldPlan) problem.Problem {
+	return problem.New(problem.Scheduled, "%s would still run, because this write can hold plans only after the upgrade is finalized; "+
+		"cancel or pause each of them", planNames(plans)).WithCommand("to finalize it", "hoist cluster finalize")
+}

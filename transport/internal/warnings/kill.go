@@ -122,7 +122,9 @@ func OfUnresumedReleases(env *fsm.Environment, commands []fsm.Command) (warnings
 		}
 	}
 	for _, r := range env.Rollouts() {
-		isKill := func(e model.Event) bool { return e.Action == model.RolloutActionAbort && e.Revision == killRevision(env, r.Flag) }
+		isKill := func(e model.Event) bool {
+			return e.Action == model.RolloutActionAbort && e.Revision == killRevision(env, r.Flag)
+		}
 		if isUnkilled[r.Flag] && r.Phase == model.PhaseAborted && slices.ContainsFunc(r.History(), isKill) {
 			warnings = append(warnings, problem.New(problem.Killed, "rollout %s of flag %s stays aborted", r.ID, r.Flag).
 				About(model.ObjectRollout, r.ID).WithCommand("to run it again from its first step", "hoist rollout retry "+r.ID))

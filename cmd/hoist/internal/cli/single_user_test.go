@@ -130,7 +130,7 @@ var soloCases = map[string][]soloCase{
 	},
 	"Revert a promotion so that users leave an off variant": {{
 		setup:  "flag create live --default on -e staging; promotion create --from staging --to production --flag live --execute",
-		action: "promotion rollback PROMOTION",
+		action: "promotion rollback PROMOTION --yes",
 	}},
 	"Kill, abort, or make an emergency change": {
 		{action: "flag kill live --reason why"},

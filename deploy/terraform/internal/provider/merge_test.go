@@ -196,6 +196,7 @@ func TestMerge_DoesNotReleaseKeptDefault(t *testing.T) {
 	require.Empty(t, w.usersServed("pay", "true"))
 
 	w.replaceInConfig(`{ split = { on = "${local.percent}%", off = "${100 - local.percent}%" } }`, `"on"`)
+	w.replaceInConfig("enabled = true", "enabled = true\nforce_enable = true")
 	w.apply()
 	require.Len(t, w.usersServed("pay", "true"), 100)
 }

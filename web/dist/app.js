@@ -1,1 +1,1 @@
-import"./chunk-APAAW2RJ.js";
+import"./chunk-FEI2WBHA.js";

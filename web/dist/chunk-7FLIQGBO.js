@@ -1,1 +1,0 @@
-import{Nb as o,Ob as a}from"./chunk-APAAW2RJ.js";var e=({level:t})=>t==="ok"?"check":t==="harm"?"warn":"clock";function l({health:t}){return o("span",{class:t.level==="harm"?"verdict harm":"verdict",children:[o(a,{name:e(t)}),t.label]})}export{e as a,l as b};

@@ -1,0 +1,1 @@
+import{Ob as t,Pb as r,ed as f,ee as g,he as a,kb as n}from"./chunk-FEI2WBHA.js";function u({env:o,flag:i}){let l=n.value.get(o)?.get(i);return!l||l.flag?.kind==="config"?null:l.killed?t(a,{env:o,flag:l.flag}):t(f,{verb:"flag.kill",env:o,of:l.flag,class:"btn danger",label:`Kill ${i}`,onClick:()=>g(o,[i]),children:[t(r,{name:"stop"}),"Kill"]})}export{u as a};

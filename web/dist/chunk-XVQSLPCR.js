@@ -1,0 +1,1 @@
+import{Ob as o,Pb as a}from"./chunk-FEI2WBHA.js";var e=({level:t})=>t==="ok"?"check":t==="harm"?"warn":"clock";function l({health:t}){return o("span",{class:t.level==="harm"?"verdict harm":"verdict",children:[o(a,{name:e(t)}),t.label]})}export{e as a,l as b};

@@ -1,1 +1,0 @@
-import{b as o,c as r}from"./chunk-OFKWFZKB.js";import"./chunk-GGYWJYO5.js";import"./chunk-UODPSYHP.js";import"./chunk-WS4ZGWSE.js";import"./chunk-OPIPF5WA.js";import"./chunk-BPUSB3QE.js";import"./chunk-EMKVHCYH.js";import"./chunk-NVHBDLTB.js";import"./chunk-ZXDT3Q3I.js";import"./chunk-APAAW2RJ.js";export{r as Experiments,o as useExperiments};

@@ -1,0 +1,1 @@
+import{b as o,c as r}from"./chunk-6N347ZOP.js";import"./chunk-AP6XSE5D.js";import"./chunk-5BQ3VHKV.js";import"./chunk-VGPF7FF7.js";import"./chunk-B56NBS3A.js";import"./chunk-RQFOCD27.js";import"./chunk-UYJKNKUA.js";import"./chunk-NVHBDLTB.js";import"./chunk-BPHW6M7E.js";import"./chunk-FEI2WBHA.js";export{r as Experiments,o as useExperiments};

@@ -1,1 +1,0 @@
-import{Fb as o}from"./chunk-ZXDT3Q3I.js";import"./chunk-APAAW2RJ.js";export{o as Flag};

@@ -1,1 +1,0 @@
-import{a as o,b as r,c as m,d as p,e as t}from"./chunk-AO2UZIDG.js";import"./chunk-ZXDT3Q3I.js";import"./chunk-APAAW2RJ.js";export{o as createFlag,p as createTurnedOff,m as editNewFlag,t as newFlag,r as takenKeyError};

@@ -1,0 +1,1 @@
+import{a as o,b as r,c as m,d as p,e as t}from"./chunk-AEKOK5GV.js";import"./chunk-BPHW6M7E.js";import"./chunk-FEI2WBHA.js";export{o as createFlag,p as createTurnedOff,m as editNewFlag,t as newFlag,r as takenKeyError};

@@ -1,0 +1,1 @@
+import{a as o,b as r}from"./chunk-XFVYJ5UZ.js";import"./chunk-VA55SALZ.js";import"./chunk-RQFOCD27.js";import"./chunk-AMCJW46U.js";import"./chunk-E2VFX463.js";import"./chunk-UYJKNKUA.js";import"./chunk-NVHBDLTB.js";import"./chunk-BPHW6M7E.js";import"./chunk-FEI2WBHA.js";export{r as ReviewActions,o as confirmCancel};

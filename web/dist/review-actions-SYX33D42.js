@@ -1,1 +1,0 @@
-import{a as o,b as r}from"./chunk-ZYWDXYQI.js";import"./chunk-PCPZHAUE.js";import"./chunk-BPUSB3QE.js";import"./chunk-WNXVZUI2.js";import"./chunk-FK44CGPV.js";import"./chunk-EMKVHCYH.js";import"./chunk-NVHBDLTB.js";import"./chunk-ZXDT3Q3I.js";import"./chunk-APAAW2RJ.js";export{r as ReviewActions,o as confirmCancel};

@@ -1,0 +1,1 @@
+import{a as o,b as r,c as m}from"./chunk-AMCJW46U.js";import"./chunk-E2VFX463.js";import"./chunk-UYJKNKUA.js";import"./chunk-NVHBDLTB.js";import"./chunk-BPHW6M7E.js";import"./chunk-FEI2WBHA.js";export{o as editActions,r as editAlternative,m as unblockActions};

@@ -1,1 +1,0 @@
-import{a as o,b as r,c as m}from"./chunk-WNXVZUI2.js";import"./chunk-FK44CGPV.js";import"./chunk-EMKVHCYH.js";import"./chunk-NVHBDLTB.js";import"./chunk-ZXDT3Q3I.js";import"./chunk-APAAW2RJ.js";export{o as editActions,r as editAlternative,m as unblockActions};

@@ -44,7 +44,7 @@ func (r Releases) WithEffect() problem.List {
 	}
 	list := slices.Clone(r.Warnings)
 	if summary := effect.Describe(r.state, fsm.EffectBetween(r.before, r.after), effect.Options{}).Summary; summary != "" {
-		list[len(list)-1].Message += ". " + strings.TrimSuffix(summary, ".")
+		list[len(list)-1].Message += ". " + strings.TrimSuffix(strings.ReplaceAll(summary, "\n", " "), ".")
 	}
 	return list
 }

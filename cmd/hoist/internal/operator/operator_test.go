@@ -128,7 +128,7 @@ func TestOperator_WithRealAPIServer_Long(t *testing.T) {
 		k.Kubectl(t, strings.TrimPrefix(strings.Split(string(page), "```")[1], "yaml"), "apply", "-f", "-")
 		k.waitForReason(t, "checkout", "Applied")
 		require.Contains(t, hoisttest.MustRun(t, "eval", "new-checkout", "-c", "targetingKey=user-7"), "false")
-		hoisttest.MustRun(t, "flag", "unkill", "new-checkout")
+		hoisttest.MustRun(t, "flag", "unkill", "new-checkout", "--yes")
 		k.Kubectl(t, "", "delete", "flagset", "checkout", "--timeout=40s")
 		require.NotContains(t, exportEnvironment(t, "dev"), "beta")
 	})

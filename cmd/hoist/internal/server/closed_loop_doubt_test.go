@@ -233,7 +233,11 @@ func (r *teamRelease) releaseAndStop(errors float64) {
 		r.editNextFlag(errors)
 	}
 	r.advanceTime(10 * time.Second)
-	r.mustRunCommand(r.operator, "flag", stop, flag)
+	if stop == "undo" {
+		r.mustRunCommand(r.operator, "flag", stop, flag, "--yes")
+	} else {
+		r.mustRunCommand(r.operator, "flag", stop, flag)
+	}
 }
 
 func (r *teamRelease) stopUnguardedAfterHealthy() {
@@ -258,7 +262,7 @@ func (r *teamRelease) stopUnguardedDuringSlowFailure() {
 		r.waitBetween(4, 25)
 		r.mustRunCommand(r.operator, "flag", "kill", slow.flag)
 		r.awaitResult(slow)
-		r.mustRunCommand(r.operator, "flag", "unkill", slow.flag, "--guard", "off")
+		r.mustRunCommand(r.operator, "flag", "unkill", slow.flag, "--guard", "off", "--yes")
 	}
 	if r.advanceTime(r.detectionTime()); r.isServed(slow) {
 		r.reportViolation(badWriteStays, "%s", slow.variant)

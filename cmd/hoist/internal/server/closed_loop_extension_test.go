@@ -41,7 +41,7 @@ func (r *teamRelease) killBadWriteDuringShortGuard() {
 	r.mustRunCommand(r.operator, "flag", "kill", bad.flag, "--reason", "investigation")
 	if r.random.IntN(2) == 0 {
 		r.advanceTime(100 * time.Second)
-		r.mustRunCommand(r.operator, "flag", "unkill", bad.flag, "--guard", "off")
+		r.mustRunCommand(r.operator, "flag", "unkill", bad.flag, "--guard", "off", "--yes")
 		r.checkBadWrite(bad, false)
 	} else if r.awaitResult(bad).Status == model.GuardPassed {
 		r.reportViolation(badWritePasses, "%s", bad.variant)

@@ -229,7 +229,7 @@ func (g *guardedRelease) releaseAndKillLate() {
 }
 
 func (g *guardedRelease) killFlag()    { g.runOperatorCommand("kill") }
-func (g *guardedRelease) unkillFlag()  { g.runOperatorCommand("unkill") }
+func (g *guardedRelease) unkillFlag()  { g.runOperatorCommand("unkill", "--yes") }
 func (g *guardedRelease) undoChange()  { g.runOperatorCommand("undo", "--yes") }
 func (g *guardedRelease) disableFlag() { g.runOperatorCommand("disable") }
 

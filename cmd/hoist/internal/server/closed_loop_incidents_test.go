@@ -48,7 +48,7 @@ var situations = []situation{
 	{name: "just after an undo", prepare: func(r *incidentRelease) {
 		healthy := r.variants
 		r.startOwnIncident()
-		r.mustRunCommand(r.operator, "flag", "undo", loopFlags[0])
+		r.mustRunCommand(r.operator, "flag", "undo", loopFlags[0], "--yes")
 		r.variants = healthy
 	}},
 	{name: "while a guard counts failures", isOwn: true, prepare: func(r *incidentRelease) {

@@ -179,7 +179,7 @@ func (r *teamRelease) checkBadWrite(w teamWrite, mayBeHidden bool) {
 		r.reportViolation(badWriteStays, "%s", w.variant)
 	}
 	if command := r.pager.revertCommandOf(w.guard); command != nil {
-		r.mustRunCommand(r.operator, command...)
+		r.mustRunCommand(r.operator, append(command, "--yes")...) // another user's write has taken the earlier variant
 		r.advanceTime(loopDelivery)
 	}
 	if r.isServed(w) {

@@ -196,7 +196,7 @@ func TestMerge_DoesNotReleaseKeptDefault(t *testing.T) {
 	require.Empty(t, w.usersServed("pay", "true"))
 
 	w.replaceInConfig(`{ split = { on = "${local.percent}%", off = "${100 - local.percent}%" } }`, `"on"`)
-	w.replaceInConfig("enabled = true", "enabled = true\nforce_enable = true")
+	w.replaceInConfig("= local.enabled\n", "= local.enabled\nforce_enable = true\n")
 	w.apply()
 	require.Len(t, w.usersServed("pay", "true"), 100)
 }

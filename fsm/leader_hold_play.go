@@ -248,8 +248,8 @@ func (p *stopPlay) played(fork *Fork) playState {
 // playSchedule reports whether the step of a schedule is held, and otherwise runs it.
 func (p *stopPlay) playSchedule(x model.Override, step int) (isHeld bool) {
 	next := p.played(p.fork).afterScheduleStep(x, step)
-	endsValue := x.Schedule.Value != nil && x.Schedule.End != "" && step == model.StepEnd
-	if !endsValue && p.gives(p.left(), next) {
+	isEnd := x.Schedule.End != "" && step == model.StepEnd
+	if !(isEnd && p.endsFeature(x, next)) && p.gives(p.left(), next) {
 		return true
 	}
 	if x.Schedule.Cron == "" { // the runs of recurring schedules alternate, so none of them lasts
@@ -260,6 +260,26 @@ func (p *stopPlay) playSchedule(x model.Override, step int) (isHeld bool) {
 		}
 	}
 	return false
+}
+
+// endsFeature reports whether the end of a schedule runs although its users then get something that the stop has taken. That holds for a
+// value, and for a taken variant whose users only return to another feature. Holding the end would serve them the schedule's variant for
+// ever. next is the state after the end.
+func (p *stopPlay) endsFeature(x model.Override, next playState) bool {
+	if x.Schedule.Value != nil {
+		return true
+	}
+	now, after := p.played(p.fork), next.flag(x.Flag)
+	if x.Flag != p.flag || after.Definition == nil || !slices.Contains(p.taken, x.Schedule.Variant) {
+		return false
+	}
+	isRaise := func(m exposure.Move) bool { return m.To == x.Schedule.Variant || flagrule.HasOffValue(after.Definition, m.From) }
+	enabled := func(s playState) playState { // a prerequisite may be what is stopped
+		flag := s.flag(x.Flag).enabled()
+		flag.Definition.Prerequisites = nil
+		return s.with(x.Flag, flag)
+	}
+	return !slices.ContainsFunc(servedMoves(enabled(now), enabled(next), x.Flag), isRaise)
 }
 
 // playRequest reports whether a request or promotion is held, and otherwise runs it. Its values win every conflict.

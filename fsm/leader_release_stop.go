@@ -37,7 +37,8 @@ func (v *EnvironmentView) standingStopOf(flag string) (stop standingStop, exists
 		if earlier.isKill() || earlier.isDisable() {
 			stop, exists = earlier, true
 		}
-		if !was.isStopped() {
+		isEnabledSince := earlier.isKill() && !earlier.hasTakenEnabledFlag() && now.Definition.Enabled // that enable is a raise
+		if !was.isStopped() || isEnabledSince {
 			break
 		}
 	}

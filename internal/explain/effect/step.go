@@ -71,7 +71,8 @@ func (b *branch) state() sideState { return sideState{b.View(), b.Environment()}
 func (b *branch) steps() (steps []step) {
 	env := b.Environment()
 	add := func(s step, t fsm.StepTime) {
-		if s.due = t.At; t.At != fsm.Never {
+		s.due = t.At
+		if t.At != fsm.Never {
 			steps = append(steps, s)
 		}
 		if t.Freeze != nil && t.Freeze.Until > 0 {

@@ -128,7 +128,7 @@ func (s Schedules) resumeRequest(ctx context.Context, req Request, scope model.S
 		preview := new(changereview.Preview).Of(plan.state, plan.env, plan.change)
 		receipt.Effect, receipt.Warnings = previewEffect(preview, effect.Options{}), nil
 	case receipt.GetChanged():
-		if receipt, err = s.applyAfter(ctx, req, plan.env, id, receipt); err != nil {
+		if receipt, err = s.applyAfter(ctx, req.WithResume(true), plan.env, id, receipt); err != nil {
 			return nil, withMoreDetail(err, "it is resumed, and stays open")
 		}
 		return &hoistv1.ScheduleReceipt{Receipt: receipt}, nil

@@ -5,6 +5,8 @@ import (
 	"strconv"
 	"strings"
 	"testing"
+	"testing/synctest"
+	"time"
 
 	"github.com/stretchr/testify/require"
 
@@ -132,6 +134,7 @@ func TestRelease_NeedsAConfirmation(t *testing.T) {
 		"a raise between two stops":         {"set 10; kill; set 90; disable; unkill", "enable", 90},
 		"a raise by re-creating the flag":   {"set 10; kill; delete; set 90", "unkill", 90},
 		"a first enable during a kill":      {"put-disabled 90; kill; enable", "unkill", 90},
+		"another enable during a kill":      {"set 90; disable; kill; enable", "unkill", 90},
 		"a raise from files":                {"commit 10; disable; commit 90", "enable", 90},
 		"an enable from files":              {"commit 0; request-add 50; commit-disabled 0; apply", "commit 0", 50},
 		"a raise of a dependent":            {"set 10; kill parent; set 90", "unkill parent", 90},
@@ -219,6 +222,22 @@ func TestRelease_IsConfirmedWhenItIsPlanned(t *testing.T) {
 	}
 }
 
+func TestRelease_IsConfirmedByTheResumeOfAnOverdueEnable(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		in := newIncident(t)
+		in.run("set 10; disable")
+		require.NoError(t, in.try("enable", &writeOptions{StartAt: dateIn(1)}))
+		in.run("bob set 90")
+		time.Sleep(2 * time.Hour)
+		in.requireServes(0)
+
+		_, err := in.Schedules.Resume(t.Context(), in.request(in.admin, nil), dev, in.env(dev).OpenChanges()[0].ID)
+		require.NoError(t, err)
+		in.requireServes(90)
+	})
+}
+
 func TestRelease_IsConfirmedByAnApprovalOfItsEffect(t *testing.T) {
 	t.Parallel()
 	in := newIncident(t)
@@ -249,6 +268,27 @@ func TestRelease_NamesTheRestoreOfTheCallersOwnEdit(t *testing.T) {
 	require.NotNil(t, rejection)
 	require.Regexp(t, "by bob.*50 %", rejection.Detail)
 	require.Equal(t, fmt.Sprintf("hoist flag restore pay --revision %d --yes", healthy), rejection.Command)
+}
+
+func TestKill_DoesNotHoldTheEndOfAWindowOverAnotherFeature(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		in := newIncident(t)
+		flag, err := evaluator.DecodeFlag([]byte(`{"key":"pay","type":"number","enabled":true,"off":"v1","default":{"variant":"v2"},
+			"variants":[{"key":"v1","value":1},{"key":"v2","value":2},{"key":"v3","value":3}]}`))
+		require.NoError(t, err)
+		served := func() string { return in.env(dev).Snapshot().Evaluate("pay", evaluator.NewContext("ann")).Variant }
+		in.putFlags(dev, flag)
+		in.apply(fsm.PutSchedule{Scope: dev, Schedule: &model.Schedule{Flag: "pay", Action: model.ActionValue, Variant: "v3",
+			Start: model.Instant(time.Now().Add(time.Hour).UnixMilli()), End: model.Instant(time.Now().Add(3 * time.Hour).UnixMilli())}})
+		in.passHours(1)
+		require.Equal(t, "v3", served())
+
+		in.run("kill")
+		in.passHours(3)
+		require.NoError(t, in.try("unkill", &writeOptions{Confirmed: true}))
+		require.Equal(t, "v2", served())
+	})
 }
 
 func TestLastUser_OffersToKeepThePlans(t *testing.T) {

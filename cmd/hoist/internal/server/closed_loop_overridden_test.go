@@ -81,7 +81,7 @@ func (r *teamRelease) repairUnderSchedule() {
 	case 0:
 		r.mustRunCommand(r.operator, "flag", "set", flag, "--description", "incident", "--guard", "off")
 	case 1: // an earlier attempt
-		r.mustRunCommand(r.operator, "flag", "set", flag, "--default", variantName(flag, 0), "--guard", "2m")
+		r.mustRunCommand(r.operator, "flag", "set", flag, "--default", variantName(flag, 0), "--description", "repair", "--guard", "2m")
 	}
 	repair := r.writeNextFlag(errors)
 	r.advanceTime(time.Until(end) + 90*time.Second)

@@ -62,12 +62,12 @@ func (s *story) commitCut(flag string) {
 	}
 	level := s.pickLevelBelow(flag, s.levelInFiles(flag))
 	isCut := level < s.lowestLevelInFiles(flag) && level < s.level(flag)
-	wasDrifted := s.flags[flag].hasDrift
+	wasDrifted := s.flags[flag].hasDrift || !s.files.isEnabled(flag)
 	s.flags[flag].hasUnseenCut = false
 	isOnlyEdit, edit := len(s.files.unapplied) == 0, func() commandResult { return s.commitLevel(flag, level) }
 	result := edit()
-	// A move to another variant than the off variant can need an approval, or conflict with drift.
-	mayWait := !s.isBaseOff(flag) && (s.isProtected || s.isFrozen() || wasDrifted) || s.isPromoted && s.isFrozen()
+	// A move to another variant than the off variant can need an approval, wait with earlier commits, or conflict with drift.
+	mayWait := !s.isBaseOff(flag) && (s.isProtected || s.isFrozen() || wasDrifted || !isOnlyEdit) || s.isPromoted && s.isFrozen()
 	switch {
 	case !isCut || s.isMasked(flag):
 	case s.level(flag) == level:

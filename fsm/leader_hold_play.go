@@ -273,7 +273,9 @@ func (p *stopPlay) endsFeature(x model.Override, next playState) bool {
 	if x.Flag != p.flag || after.Definition == nil || !slices.Contains(p.taken, x.Schedule.Variant) {
 		return false
 	}
-	isRaise := func(m exposure.Move) bool { return m.To == x.Schedule.Variant || flagrule.HasOffValue(after.Definition, m.From) }
+	isRaise := func(m exposure.Move) bool {
+		return m.To == x.Schedule.Variant || flagrule.HasOffValue(after.Definition, m.From)
+	}
 	enabled := func(s playState) playState { // a prerequisite may be what is stopped
 		flag := s.flag(x.Flag).enabled()
 		flag.Definition.Prerequisites = nil

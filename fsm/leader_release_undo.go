@@ -60,7 +60,8 @@ func givesBack(undo, earlier *WriteEffect, node string) bool {
 	}
 	return slices.ContainsFunc(flags, func(flag string) bool {
 		given := takenBetween(undo.After, undo.Before, flag) // a write gives what its reverse takes
-		return len(given) > 0 && earlier.Before.hasHistoryOf(flag) && sharesVariant(given, takenBetween(earlier.Before, earlier.After, flag))
+		return len(given) > 0 && earlier.Before.hasHistoryOf(flag) &&
+			sharesVariant(given, takenBetween(earlier.Before, earlier.After, flag))
 	})
 }
 

@@ -158,11 +158,15 @@ func TestFreeze_DelaysEndsOnlyAfterARestore(t *testing.T) {
 	ends := map[string]func(w *world){
 		"window": func(w *world) {
 			w.mustApply(putBooleanCommand(t, "f", ""))
-			w.mustApply(switchSchedule("f", true, model.Schedule{Start: instantIn(time.Minute), End: model.Instant(w.fullHour(3).UnixMilli())}))
+			w.mustApply(
+				switchSchedule("f", true, model.Schedule{Start: instantIn(time.Minute), End: model.Instant(w.fullHour(3).UnixMilli())}),
+			)
 		},
 		"recurring schedule with an end": func(w *world) {
 			w.mustApply(putBooleanCommand(t, "f", ""))
-			w.mustApply(switchSchedule("f", true, model.Schedule{Cron: "*/30 * * * *", Zone: "UTC", End: model.Instant(w.fullHour(3).UnixMilli())}))
+			w.mustApply(
+				switchSchedule("f", true, model.Schedule{Cron: "*/30 * * * *", Zone: "UTC", End: model.Instant(w.fullHour(3).UnixMilli())}),
+			)
 		},
 		"key of a segment": func(w *world) {
 			w.mustApply(fsm.PutSegment{Scope: dev,

@@ -103,7 +103,10 @@ func TestApproval_OutlastsAFreezeWithAnEnd(t *testing.T) {
 	for name, endsEarly := range map[string]bool{"the start time passes": false, "the freeze ends early": true} {
 		t.Run(name, func(t *testing.T) {
 			n := newNode(t)
-			n.write(flag("ramp", true, "1"), fsm.Freeze{Scope: dev, Reason: "holiday", For: model.Duration(monday.Sub(today).Milliseconds())})
+			n.write(
+				flag("ramp", true, "1"),
+				fsm.Freeze{Scope: dev, Reason: "holiday", For: model.Duration(monday.Sub(today).Milliseconds())},
+			)
 			id := n.approved(friday, flag("ramp", true, "100"))
 			n.now = friday.Add(time.Hour)
 			if endsEarly {

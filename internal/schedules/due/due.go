@@ -87,7 +87,8 @@ func (s Step) rank() (rank int) {
 	return rank
 }
 
-// List returns the steps of an environment that are due at the time now, in order, and when to ask again, or [fsm.Never]. It omits the steps
+// List returns the steps of an environment that are due at the time now, in order, and when to ask again, or [fsm.Never]. It omits the
+// steps
 // that wait for the end of a freeze, or for their distance from a late raise. Times are unix ms.
 func List(env *fsm.Environment, now int64) (steps []Step, next int64) {
 	expiries, next := env.DueExpiries(now)

@@ -64,7 +64,10 @@ func TestUnkillResume_KeepsTheDistanceOfOverdueSteps(t *testing.T) {
 		f := newFixture(t)
 		f.putFlags(dev, flagServing(t, "checkout", "off"))
 		for hours, percentage := range []float64{1, 100} {
-			createCheckoutSchedule(f, operations.ScheduleRequest{Action: "SET_PERCENTAGE", Percentage: &percentage, Start: dateIn(2*hours + 1)})
+			createCheckoutSchedule(
+				f,
+				operations.ScheduleRequest{Action: "SET_PERCENTAGE", Percentage: &percentage, Start: dateIn(2*hours + 1)},
+			)
 		}
 		f.apply(fsm.Kill{Scope: dev, Key: "checkout"})
 		f.holdPlans()

@@ -166,7 +166,10 @@ func TestReviewedBinding_OpensRequestDuringFreeze(t *testing.T) {
 
 // servesPay reports whether any of some users gets the flag pay, of whom it initially reaches several.
 func servesPay(t *testing.T) bool {
-	return slices.ContainsFunc(strings.Split("abcdefghijklmnopqrst", ""), func(user string) bool { return servedTo(t, user, "pay") == "true" })
+	return slices.ContainsFunc(
+		strings.Split("abcdefghijklmnopqrst", ""),
+		func(user string) bool { return servedTo(t, user, "pay") == "true" },
+	)
 }
 
 func TestReviewedBinding_StopsAtOnceWhileItsRequestIsOpen(t *testing.T) {

@@ -62,7 +62,7 @@ type Schedule struct {
 	Runs []*ScheduleRun `protobuf:"bytes,19,rep,name=runs,proto3" json:"runs,omitempty"`
 	// Why its next run would be skipped in the current state. Set by Get and List.
 	Blocker string `protobuf:"bytes,20,opt,name=blocker,proto3" json:"blocker,omitempty"`
-	// Set if a waiting schedule without a blocker has lost its effect. Set by Get and List.
+	// Set if a waiting schedule without a blocker has lost its effect, or if a freeze has made it overdue. Set by Get and List.
 	Notice string `protobuf:"bytes,120,opt,name=notice,proto3" json:"notice,omitempty"`
 	// Set while a stop holds it.
 	Hold *Hold `protobuf:"bytes,130,opt,name=hold,proto3" json:"hold,omitempty"`

@@ -41,7 +41,10 @@ func Change(a *command.App) *cobra.Command {
 		transitionCommand(a, changeWorkflow, "reject", "Reject a change request; requires --comment", "rejected"),
 		command.Confirming(transitionCommand(a, changeWorkflow, "apply", "Apply an approved change request", "applied"), endingUnapproved),
 		resumeCommand(a),
-		command.Confirming(scheduleTransitionCommand(a, changeWorkflow, "Apply an approved change request at a given time"), endingUnapproved),
+		command.Confirming(
+			scheduleTransitionCommand(a, changeWorkflow, "Apply an approved change request at a given time"),
+			endingUnapproved,
+		),
 		transitionCommand(a, changeWorkflow, "cancel", "Cancel a change request that has not been applied", "cancelled"),
 	)
 	for _, sub := range c.Commands() {

@@ -73,7 +73,9 @@ feature away still run, and the command lists them. Aborts, rollbacks and kills 
 				description += " until " + output.Time(until)
 			}
 			if a.ShowsTable() {
-				defer a.Notef("rollouts and planned releases wait; planned ends, edits, hoist change apply, aborts and kills still take effect")
+				defer a.Notef(
+					"rollouts and planned releases wait; planned ends, edits, hoist change apply, aborts and kills still take effect",
+				)
 			}
 			return a.Report(cmd.Context(), n, w, response, description)
 		},

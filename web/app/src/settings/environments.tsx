@@ -158,7 +158,9 @@ function Freezes({ env, freezes }: { env: string; freezes: FreezeJson[] }) {
   return (
     <Section
       title="Freezes"
-      about={freezes.length === 0 && "None. During a freeze, rollouts and planned releases wait; planned ends, kills and aborts still work."}
+      about={
+        freezes.length === 0 && "None. During a freeze, rollouts and planned releases wait; planned ends, kills and aborts still work."
+      }
       actions={action}
     >
       <SettingsTable

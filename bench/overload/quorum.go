@@ -5,6 +5,8 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"math/rand/v2"
+	"net"
 	"net/http"
 	"slices"
 	"sync"
@@ -29,6 +31,13 @@ func (t sdkTransport) RoundTrip(r *http.Request) (*http.Response, error) {
 		return t.streams.RoundTrip(r)
 	}
 	return t.reports.RoundTrip(r)
+}
+
+// dialFromAnyHost connects from one of many loopback addresses, as SDKs on many hosts would. With one address, Linux needs milliseconds to
+// find a free port once 14,000 are in use, and the benchmark would measure that search.
+func dialFromAnyHost(ctx context.Context, network, address string) (net.Conn, error) {
+	dialer := net.Dialer{LocalAddr: &net.TCPAddr{IP: net.IPv4(127, 0, 1, byte(1+rand.IntN(250)))}}
+	return dialer.DialContext(ctx, network, address)
 }
 
 // measureLostQuorum measures the last of three servers while Go SDKs keep reconnecting to it, and then restores the quorum and kills a
@@ -83,7 +92,7 @@ func (c *cluster) openSubscribers() (subscribers []*client.Client, err error) {
 		return nil, err
 	}
 	transport := sdkTransport{
-		streams: &http.Transport{DisableKeepAlives: true},
+		streams: &http.Transport{DisableKeepAlives: true, DialContext: dialFromAnyHost},
 		reports: &http.Transport{MaxConnsPerHost: reportConnections, MaxIdleConnsPerHost: reportConnections},
 	}
 	began := time.Now()

@@ -202,7 +202,7 @@ func TestReviewedBinding_CutsARolloutDuringAFreeze(t *testing.T) {
 	t.Parallel()
 	p := startPipeline(t, "reviewed: true", "")
 	mustRunLine(t, "env policy --protected=false")
-	mustRunLine(t, "rollout start pay --steps 75,100 --hold 1h")
+	mustRunLine(t, "rollout start pay --steps 75,100 --hold 1h --no-analysis")
 	mustRunLine(t, "env freeze --reason release")
 	got := p.merge(`{split: {"on": 20%, "off": 80%}}`, `"off"`)
 	require.Zero(t, got.Code, got.Stderr)

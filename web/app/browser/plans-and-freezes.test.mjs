@@ -102,3 +102,15 @@ test("freeze: Upcoming shows what waits, and Unfreeze lists what it releases", a
   await button(page.getByRole("dialog"), "Unfreeze").click();
   await eventually("the release", async () => (await hoist.evaluateVariant("search")) === "on");
 });
+
+test("unkill: names a raise during the kill, and confirms it", async (t) => {
+  const { hoist, open } = await start(t);
+  await hoist.call("FlagService/Kill", { key: "chat", reason: "Incident" });
+  await hoist.call("FlagService/Put", { flag: { ...flag("chat"), default: { variant: "on" } } });
+  const page = await open("flag=chat");
+  await button(page, "Unkill").click();
+  const dialog = page.getByRole("dialog");
+  await dialog.getByText("was raised after it was killed").waitFor();
+  await button(dialog, "Release to everyone").click();
+  await eventually("the release", async () => (await hoist.evaluateVariant("chat", { targetingKey: "ann" })) === "on");
+});

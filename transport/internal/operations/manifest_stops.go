@@ -22,7 +22,7 @@ import (
 type runStops struct {
 	immediate []fsm.Command // they are new since the pipeline's previous run, and can be written alone
 	partial   []string      // the nodes of the immediate stops whose flags have other edits too
-	waiting   []string      // the keys of the flags whose stops belong to a run that also gives a feature
+	waiting   []string      // the keys of the flags whose stops cannot be written alone
 }
 
 // writeStopsFirst writes the stops of an apply that would otherwise wait for an approval, and returns a warning for each of its stops. It
@@ -41,20 +41,21 @@ func (m Manifests) writeStopsFirst(
 	if err != nil {
 		return nil, nil, nil //nolint:nilerr // the write plans again, and reports the error unless it is a retry
 	}
-	stops := p.findStops()
+	stops := p.findStops(o != nil && o.ExpectedRevision != nil)
 	if len(stops.immediate)+len(stops.waiting) == 0 || o.GetChangeId() == "" && !m.needsApproval(ctx, &p) {
 		return &p, nil, nil
 	}
 	for _, key := range stops.waiting {
 		found = append(found, &hoistv1.ManifestWarning{Kind: drift.WarningWaitingStop, Flag: key, Message: fmt.Sprintf(
-			"the reduction of flag %s waits for the approval, because it was merged together with a release; to turn the flag off now: "+
+			"the reduction of flag %s cannot be separated from the edits that need an approval; to turn the flag off now: "+
 				"hoist flag kill %s -e %s", key, key, p.env.Key())})
 	}
 	if len(stops.immediate) == 0 {
 		return &p, found, nil
 	}
 	req.Options = &hoistv1.WriteOptions{Comment: o.GetComment(), DryRun: o.GetDryRun(), KeepPlans: new(o.GetKeepPlans()), OmitEffect: true}
-	if err := m.writeStops(ctx, req, &p, stops); err != nil {
+	receipt, err := m.writeStops(ctx, req, &p, stops)
+	if err != nil {
 		return nil, nil, err
 	}
 	for _, c := range stops.immediate {
@@ -65,12 +66,15 @@ func (m Manifests) writeStopsFirst(
 		found = append(found, &hoistv1.ManifestWarning{Kind: drift.WarningWrittenStop, Flag: key,
 			Message: fmt.Sprintf("the reduction of flag %s needs no approval, and %s", key, outcome)})
 	}
+	for _, text := range receipt.GetWarnings() { // such as the plans that the stops hold
+		found = append(found, &hoistv1.ManifestWarning{Kind: drift.WarningWrittenStop, Message: text})
+	}
 	return nil, found, nil
 }
 
 // writeStops writes the immediate stops of a plan. The state machine lets only reductions of definitions pass as a reviewed apply, so the
 // aborts that they need are a write of their own.
-func (m Manifests) writeStops(ctx context.Context, req Request, p *filesPlan, stops runStops) error {
+func (m Manifests) writeStops(ctx context.Context, req Request, p *filesPlan, stops runStops) (*hoistv1.Receipt, error) {
 	batch := p.batchOf(stops)
 	aborts := slices.DeleteFunc(slices.Clone(p.commands), func(c fsm.Command) bool {
 		abort, isAbort := c.(fsm.TransitionRollout)
@@ -81,12 +85,11 @@ func (m Manifests) writeStops(ctx context.Context, req Request, p *filesPlan, st
 	if len(aborts) > 0 {
 		receipt, err := m.write(ctx, req, fixedCommand(fsm.Batch{Scope: p.scope, Since: batch.Since, Commands: aborts}))
 		if err != nil || receipt.GetDryRun() { // the reductions cannot be tried without the aborts
-			return err
+			return receipt, err
 		}
 		batch.Since = receipt.GetRevision()
 	}
-	_, err := m.write(ctx, req, fixedCommand(batch))
-	return err
+	return m.write(ctx, req, fixedCommand(batch))
 }
 
 // needsApproval reports whether a reviewed binding may not write a plan directly.
@@ -99,8 +102,8 @@ func (m Manifests) needsApproval(ctx context.Context, p *filesPlan) bool {
 	return ok && rejection.Kind == model.KindProtected
 }
 
-// findStops separates the stops of a plan from its other commands.
-func (p *filesPlan) findStops() (stops runStops) {
+// findStops separates the stops of a plan from its other commands. A conditional apply stays whole, because its condition covers all of it.
+func (p *filesPlan) findStops(isConditional bool) (stops runStops) {
 	previous := p.previousRun()
 	var edits []fsm.Command // since that run
 	for _, c := range p.commands {
@@ -119,7 +122,8 @@ func (p *filesPlan) findStops() (stops runStops) {
 			}
 		}
 	}
-	if len(stops.immediate) > 0 && (!p.env.OnlyReducesExposure(stops.immediate) || p.givesFeature(edits)) { // half of a swap is harmful
+	// A run that also gives a feature may swap two features, and half of a swap is harmful.
+	if len(stops.immediate) > 0 && (isConditional || !p.env.OnlyReducesExposure(stops.immediate) || p.givesFeature(edits)) {
 		for _, c := range stops.immediate {
 			stops.waiting = append(stops.waiting, fsm.TargetOf(c).Key)
 		}
@@ -172,7 +176,7 @@ func (p *filesPlan) editSince(earlier, c fsm.Command) (edit fsm.Command, isWhole
 	return fsm.PutFlag{Scope: p.scope, Flag: merged}, false
 }
 
-// writtenFlag returns a stored flag after a command, or nil if the command is no edit of its definition.
+// writtenFlag returns a stored flag after a command, or nil if the command does not edit its definition.
 func writtenFlag(stored *evaluator.Flag, c fsm.Command) *evaluator.Flag {
 	switch c := c.(type) {
 	case fsm.PutFlag:

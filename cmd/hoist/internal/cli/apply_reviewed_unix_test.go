@@ -198,6 +198,29 @@ func TestReviewedBinding_StopsAtOnceWhileItsRequestIsOpen(t *testing.T) {
 	require.False(t, servesPay(t))
 }
 
+func TestReviewedBinding_NamesThePlansThatItsStopHolds(t *testing.T) {
+	t.Parallel()
+	p := startPipeline(t, "reviewed: true", "")
+	mustRunLine(t, "env policy --protected=false")
+	mustRunLine(t, "flag schedule create pay --percentage 90 --at 2099-01-01T09:00Z")
+	mustRunLine(t, "env freeze --reason release")
+	p.requireRequest(pollsOff, pollsOn)
+	got := p.merge("pay, type: boolean, enabled: true", "pay, type: boolean, enabled: false")
+	require.Regexp(t, `schedule s\d+ of flag pay is held`, got.Stderr)
+	require.False(t, servesPay(t))
+}
+
+func TestReviewedBinding_ConditionalApplyWritesNoStopAlone(t *testing.T) {
+	t.Parallel()
+	p := startPipeline(t, "reviewed: true", "")
+	mustRunLine(t, "env freeze --reason release")
+	p.requireRequest(pollsOff, pollsOn)
+	p.replace(searchOn, searchOff)
+	p.requireRejected("hoist flag kill search -e production",
+		"apply", p.path, "--keep-drift", "--change", "Flag files", "--auto-apply", "--if-revision", "1")
+	require.Equal(t, "true", servedTo(t, "ann", "search"))
+}
+
 func TestReviewedBinding_CutsARolloutDuringAFreeze(t *testing.T) {
 	t.Parallel()
 	p := startPipeline(t, "reviewed: true", "")

@@ -84,7 +84,7 @@ func (p *promotionPlan) addCuts(v *verdict.Promotion) {
 }
 
 // checkSourceIsServed returns an error if a schedule serves more than a value that both environments have stored. The source may have left
-// that value and returned to it since the last promotion. That is no edit, because testers toggle flags in the source.
+// that value and returned to it since the last promotion. That is not an edit, because testers toggle flags in the source.
 func (fe flagEdit) checkSourceIsServed(source *evaluator.Flag) error {
 	servesMore := func(x model.Override) bool { return fe.servesMoreUnder(x) || keepsEnabled(x) && !fe.agreesWith(x) }
 	for _, x := range selectOverrides(fe.overrides, servesMore) {

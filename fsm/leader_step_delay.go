@@ -51,7 +51,7 @@ func (e *Environment) scheduleDelay(x model.Override, step int) int64 {
 	if !ok {
 		return 0
 	}
-	due, now := enddate.Parse(x.StepTime(step)), e.present()
+	due, now := enddate.Parse(x.StepTime(step)), playState{view: e.latest()}
 	isSame := func(old model.Override) bool { return old.Owner == x.Owner && old.Schedule.Equal(s) }
 	if due > raise.ran && !slices.ContainsFunc(e.EffectAt(raise.revision).Before.Flag(x.Flag).Overrides, isSame) {
 		return 0 // its author has chosen the time after that raise

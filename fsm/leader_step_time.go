@@ -98,7 +98,7 @@ func (e *Environment) isEndOrReduction(x model.Override, step int) bool {
 	if x.Schedule.End != "" && step == model.StepEnd {
 		return x.Progress.On
 	}
-	// A recurring enable moves no user while it is in effect, but it is no reduction.
+	// A recurring enable moves no user while it is in effect, but it is not a reduction.
 	return x.Schedule.Action != model.ActionEnable && e.stepOnlyMovesUsersOff(x, step)
 }
 
@@ -108,14 +108,10 @@ func (e *Environment) stepOnlyMovesUsersOff(x model.Override, step int) bool {
 	if !exists {
 		return false
 	}
-	now := e.present()
+	now := playState{view: e.latest()}
 	before, after := now.flag(x.Flag).apartFromKills(false), now.afterScheduleStep(x, step).flag(x.Flag).apartFromKills(false)
 	return flagrule.OnlyMovesUsersOff(StateVersion, before, after, nil) &&
 		e.exposedDependent(StateVersion, []*itemEdit{e.proposedEditFrom(it, before, after)}) == ""
-}
-
-func (e *Environment) present() playState {
-	return playState{view: &EnvironmentView{env: e, revision: latestRevision}}
 }
 
 // DueSchedule identifies a schedule and the time of its next run.

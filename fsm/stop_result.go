@@ -43,8 +43,8 @@ func (v *EnvironmentView) listsKeys(segment string) bool {
 	return version != nil && version.listsKeys()
 }
 
-// mayRaise reports whether an edit that is no possible stop can give a feature to more users once a kill or a disable has ended. Of the
-// edits of keys, only those of requests count.
+// mayRaise reports whether an edit that is not a possible stop can give a feature to more users once a kill or a disable has ended. Of
+// the edits of keys, only those of requests count.
 func (d *draft) mayRaise(t *itemEdit, w *WriteEffect, kind stopKind, isPlanned bool) bool {
 	if d.state.version < stateversion.StopsByResult {
 		return false

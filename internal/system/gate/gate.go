@@ -141,8 +141,8 @@ const (
 	followRequest = syncRequest + "Follow "
 )
 
-// Protocol is the name that the CLI adds to the protocols of its TLS handshakes, to show that it is no subscriber. Browsers, curl and gRPC
-// show that by offering HTTP/2, because SDKs and edges subscribe over HTTP/1.1. No server selects it.
+// Protocol is the name that the CLI adds to the protocols of its TLS handshakes, to show that it is not a subscriber. Browsers, curl and
+// gRPC show that by offering HTTP/2, because SDKs and edges subscribe over HTTP/1.1. No server selects it.
 const Protocol = "hoist-cli"
 
 // offers reports whether a TLS handshake lists an application protocol. Random bytes can match too, which only changes the queue.

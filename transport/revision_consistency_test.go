@@ -36,11 +36,7 @@ func (c *counterFlag) increment(t *testing.T) {
 
 // A client that waits for a write's revision and then reads the old value would consider the write lost.
 func TestEvaluation_ResultIsAtLeastAsNewAsReportedRevision(t *testing.T) {
-	n := apitest.NewNode(t)
-	c := &counterFlag{node: n, values: map[uint64]float64{}}
-	c.increment(t)
-	web, server := apitest.StartServer(t, n)
-	server.BeforePositionRead(func() { c.increment(t) })
+	var web *httptest.Server
 	evaluation := "/hoist.v1.EvaluationService/"
 	for name, request := range map[string]func() (revision, value any){
 		"one flag over OFREP": func() (any, any) {
@@ -78,6 +74,12 @@ func TestEvaluation_ResultIsAtLeastAsNewAsReportedRevision(t *testing.T) {
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
+			// Each case has its own server, because a watch keeps causing writes until the server notices its end.
+			c := &counterFlag{node: apitest.NewNode(t), values: map[uint64]float64{}}
+			c.increment(t)
+			started, server := apitest.StartServer(t, c.node)
+			server.BeforePositionRead(func() { c.increment(t) })
+			web = started
 			text, value := request()
 			revision, err := strconv.ParseUint(text.(string), 10, 64)
 			require.NoError(t, err)
